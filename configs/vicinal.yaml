@@ -42,15 +42,29 @@ server:
     # Whether clients show certificates: none, optional or required.
     clients: none
 
-# Metrics and health, over HTTP: /metrics, /healthz, /readyz.
+# JSON, the console, metrics and health, over HTTP: /v1, /console, /metrics, /healthz, /readyz.
 http:
   # Address and port; not those of gRPC. server.insecure holds for it, too.
   address: 127.0.0.1:7879
-  # Connections at once; more are closed at once. 1 to 65,536.
+  # Connections at once for metrics, health and profiles; more are closed. Those for JSON
+  # and the console count against limits.max_connections. 1 to 65,536.
   max_connections: 64
   # The fields of server.tls, for this port. null: the same as there. {}: no TLS.
   # /healthz and /readyz are always answered without TLS, too.
   tls: null
+  # The origins of the web pages that may call the API, such as https://app.example.org.
+  # The console needs none.
+  origins: []
+  # A server without users answers JSON only under `localhost`, an IP address or one of
+  # these names. With server.insecure, any name without a dot counts too.
+  hosts: []
+
+# The endpoint for agents, POST /mcp on http.address; see docs/mcp.md.
+mcp:
+  # Whether it is served.
+  enabled: false
+  # Whether it has the tools `upsert` and `delete`. The caller still needs the right.
+  writes: false
 
 # Credentials. Users, keys and roles are made with `vicinal users`, `keys` and `roles`.
 auth:
@@ -371,7 +385,7 @@ quotas:
 
 # What one client, and all of them together, may ask for.
 limits:
-  # gRPC connections at once; more are closed at once. Each takes an open file, of which
+  # Connections for gRPC and JSON; more are closed at once. Each takes an open file, of which
   # the server takes as many as its process may have. 1 to 1,048,576.
   max_connections: 16384
   # Requests in flight on one connection. 1 to 65,536.

@@ -20,7 +20,9 @@ const PROTOS: [&str; 10] = [
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Read at run time: another checkout that shares the target directory may have compiled this.
     let root = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("../../proto");
-    println!("cargo::rerun-if-changed={}", root.display());
+    for folder in ["vicinal", "otlp"] {
+        println!("cargo::rerun-if-changed={}", root.join(folder).display());
+    }
     let descriptors = protox::compile(PROTOS, [&root])?;
     let out = std::path::PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("vicinal.bin"), descriptors.encode_to_vec())?;

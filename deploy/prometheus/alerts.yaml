@@ -3,11 +3,11 @@
 groups:
   - name: vicinal-requests
     rules:
-      # Exports, flushes, snapshots and profiles are long by nature, and are left out.
+      # Exports, flushes, maps, snapshots and profiles are long by nature, and are left out.
       - alert: VicinalSlowRequests
         expr: |
           histogram_quantile(0.95, sum by (job, rpc, le) (rate(
-            vicinal_client_request_seconds_bucket{rpc=~"(Search|Rows)[.].*", rpc!~"Rows[.](Export|Flush)"}[2m]
+            vicinal_client_request_seconds_bucket{rpc=~"(Search|Rows)[.].*", rpc!~"Rows[.](Export|Flush)|Search[.]Map"}[2m]
           ))) > 1
         for: 5m
         labels: {severity: warning}

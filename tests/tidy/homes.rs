@@ -8,7 +8,8 @@ use serde_json::Value;
 use crate::layers::{Arrow, arrows, manifest};
 use crate::offence::Offence;
 
-/// Our crates, each with the heavy dependencies that only it may use.
+/// Our crates, each with the heavy dependencies that only it may use. `prost-reflect` has two
+/// homes, since the server and the Python module are separate programs.
 const HOMES: &[(&str, &[&str])] = &[
     ("access", &["argon2", "jsonwebtoken"]),
     ("bench", &["hdrhistogram"]),
@@ -18,6 +19,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("files", &["arrow-ipc", "hdf5-pure", "parquet", "zip"]),
     ("filter", &["chrono", "regex"]),
     ("gpu", &["cudarc"]),
+    ("http", &["prost-reflect", "schemars"]),
     ("index", &["faiss", "faiss-sys", "hnsw_rs"]),
     (
         "observe",
@@ -42,9 +44,12 @@ const HOMES: &[(&str, &[&str])] = &[
 /// Heavy dependencies in a crate that is not their home.
 pub(crate) fn away_from_home(metadata: &Value) -> Vec<Offence> {
     let offence = |arrow: &Arrow<'_>| {
-        let (home, _) = HOMES.iter().find(|(_, heavy)| heavy.contains(&arrow.to))?;
+        let homes = || HOMES.iter().filter(|(_, heavy)| heavy.contains(&arrow.to));
+        let (home, _) = homes().next()?;
         let what = format!("`{}` is for `{home}` only: move the code that uses it there", arrow.to);
-        (*home != arrow.from).then(|| Offence::new(&manifest(arrow.from), 1, what))
+        homes()
+            .all(|(home, _)| *home != arrow.from)
+            .then(|| Offence::new(&manifest(arrow.from), 1, what))
     };
     arrows(metadata).iter().filter(|arrow| !arrow.is_for_tests).filter_map(offence).collect()
 }

@@ -20,6 +20,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("text", &["types"]),
     ("postings", &["types", "distance", "text"]),
     ("index", &["types", "distance"]),
+    ("projection", &["types", "distance"]),
     ("scalar", &["types", "filter"]),
     ("access", &["types", "storage", "filter"]),
     ("planner", &["types"]),
@@ -78,11 +79,13 @@ const LAYERS: &[(&str, &[&str])] = &[
             "filter",
             "gate",
             "observe",
+            "projection",
             "snapshots",
             "transport",
             "types",
         ],
     ),
+    ("http", &["access", "api", "config", "filter", "gate", "service", "transport", "types"]),
     (
         "server",
         &[
@@ -93,6 +96,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "engine",
             "gate",
             "gpu",
+            "http",
             "index",
             "observe",
             "service",
@@ -148,8 +152,8 @@ const TESTS: &str = "vicinal-tests";
 const WIRE: [&str; 4] = ["prost", "protobuf", "protox", "tonic"];
 
 /// Our crates that may use the protobuf crates.
-const WIRE_HOMES: [&str; 8] =
-    ["api", "client", "python", "released", "transport", "gate", "service", "server"];
+const WIRE_HOMES: [&str; 9] =
+    ["api", "client", "python", "released", "transport", "gate", "service", "http", "server"];
 
 /// One entry of a manifest's dependencies.
 pub(crate) struct Arrow<'a> {

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Names at the top that hold no source. In a worktree `.git` is a file.
-const SKIPPED: [&str; 4] = [".git", "target", "data", "out"];
+const SKIPPED: [&str; 5] = [".git", "target", "data", "out", "node_modules"];
 
 /// Larger files are data: no text of ours comes near.
 const TEXT_BYTES_MAX: u64 = 1024 * 1024;

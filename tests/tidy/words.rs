@@ -16,6 +16,7 @@ const ASYNC_HOMES: &[&str] = &[
     "crates/store/",
     "crates/snapshots/",
     "crates/service/",
+    "crates/http/",
     "crates/server/",
     "crates/terminal/",
     "crates/commands/",

@@ -12,6 +12,7 @@ from . import query
 from ._asynchronous import AsyncCollection, AsyncDatabase, connect_async
 from ._blocking import Collection, Database, connect
 from ._data.declaration import Column, SparseVector, TextIndex, Vector
+from ._data.pictures import Picture
 from ._data.rows import Hits, Pages, Rows
 from ._data.words import Highlight, Word
 from ._local import LocalDatabase, local
@@ -56,6 +57,7 @@ __all__ = [
     "NotFound",
     "Pages",
     "PermissionDenied",
+    "Picture",
     "ResourceExhausted",
     "Rows",
     "SparseVector",

@@ -44,6 +44,7 @@ class AsyncCollection(CollectionHandle):
     scroll = reading.scroll
     export = reading.export
     aggregate = reading.aggregate
+    map = reading.map
     to_pandas = reading.to_pandas
     to_polars = reading.to_polars
     to_arrow = reading.to_arrow

@@ -92,6 +92,7 @@ class Collection(CollectionHandle):
     scroll = _iterating(reading.scroll)
     export = _iterating(reading.export)
     aggregate = _blocking(reading.aggregate)
+    map = _blocking(reading.map)
     to_pandas = _blocking(reading.to_pandas)
     to_polars = _blocking(reading.to_polars)
     to_arrow = _blocking(reading.to_arrow)

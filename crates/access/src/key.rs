@@ -101,6 +101,16 @@ impl Key {
         self.previous.map(|previous| previous.expires_us)
     }
 
+    /// Says whether a text is its secret since the last rotation.
+    pub fn is_current(&self, text: &str) -> bool {
+        self.sha256.ct_eq(&sha256(text.as_bytes())).into()
+    }
+
+    /// The hash of its secret, which signs its cookies.
+    pub(crate) fn hash(&self) -> &[u8] {
+        &self.sha256
+    }
+
     pub(crate) fn has_expired(&self, now_us: u64) -> bool {
         self.expires_us.is_some_and(|end| end <= now_us)
     }

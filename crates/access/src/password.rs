@@ -65,6 +65,11 @@ impl PasswordHash {
         Self::salted(password, &random()?)
     }
 
+    /// The stored text, which signs the user's cookies.
+    pub(crate) fn bytes(&self) -> &[u8] {
+        self.0.as_bytes()
+    }
+
     fn salted(password: &Secret, salt: &[u8; 16]) -> Result<Self> {
         match Argon2::default().hash_password_with_salt(password.expose().as_bytes(), salt) {
             Ok(hash) => Ok(Self(hash.to_string())),

@@ -24,6 +24,8 @@ pub enum Refusal {
     Token(&'static str),
     /// The client certificate is not valid, for this reason.
     Certificate(&'static str),
+    /// The cookie has expired, or its password or key has changed.
+    Cookie,
 }
 
 impl Refusal {
@@ -39,6 +41,7 @@ impl Refusal {
             Self::Busy => "busy",
             Self::Token(_) => "token",
             Self::Certificate(_) => "certificate",
+            Self::Cookie => "cookie",
         }
     }
 }
@@ -67,6 +70,9 @@ impl From<Refusal> for Error {
                 limits::SIGN_INS_WAITING_MAX
             ))
             .retry_after(Duration::from_secs(1)),
+            Refusal::Cookie => Self::unauthenticated(
+                "the sign-in has expired, or its password or key has changed; sign in again",
+            ),
             Refusal::Token(reason) => Self::unauthenticated(format!("the token {reason}")),
             Refusal::Certificate(reason) => {
                 Self::unauthenticated(format!("the client certificate {reason}"))

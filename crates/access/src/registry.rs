@@ -4,6 +4,7 @@ mod changes;
 mod format;
 
 use crate::caller::{Caller, CallerName, User};
+use crate::cookie::Cookie;
 use crate::grant::{Grant, Right, Role};
 use crate::key::{self, Key};
 use crate::profile::Profile;
@@ -119,6 +120,19 @@ impl Registry {
         let key = key.ok_or_else(|| key::unknown(text))?;
         key.verify(text, now_us)?;
         Ok(Caller::Key(Arc::clone(key)))
+    }
+
+    /// Checks the text of a cookie from [`cookie_of`](crate::cookie_of).
+    ///
+    /// # Errors
+    /// A refusal if it counts no more.
+    pub fn caller_of_cookie(&self, text: &str, now_us: u64) -> Result<Caller, Refusal> {
+        let cookie = Cookie::parse(text).ok_or(Refusal::Cookie)?;
+        let named = match cookie.kind {
+            "key" => self.keys_by_id.get(cookie.name).cloned().map(Caller::Key),
+            _ => self.users.get(cookie.name).cloned().map(Caller::User),
+        };
+        cookie.verify(named.ok_or(Refusal::Cookie)?, now_us)
     }
 
     /// Finds the user of the first known name of a verified certificate.

@@ -5,6 +5,7 @@ mod check;
 mod cluster;
 mod error;
 mod gpu;
+mod http;
 mod load;
 mod monitoring;
 mod origins;
@@ -21,6 +22,7 @@ pub use cluster::{Balance, ClusterConfig};
 pub use cluster::{GRPC_PORT, with_port};
 pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
+pub use http::{HttpConfig, McpConfig};
 pub use monitoring::{DoctorConfig, ProfilesConfig, SlowConfig, TraceCompression, TracesConfig};
 pub use origins::Loaded;
 pub use tiering::{Compression, Eviction, TieringConfig, WarmUp};
@@ -37,8 +39,10 @@ use vicinal_types::{IndexSpec, Quotas, SegmentLimits, limits};
 pub struct Config {
     /// Where gRPC is served, and by how many threads.
     pub server: ServerConfig,
-    /// Where metrics and health are served.
+    /// Where JSON, the console, metrics and health are served.
     pub http: HttpConfig,
+    /// The endpoint for agents.
+    pub mcp: McpConfig,
     /// Credentials.
     pub auth: AuthConfig,
     /// The audit log.
@@ -119,18 +123,6 @@ pub struct SnapshotsConfig {
     pub other_stores: bool,
     /// Maximum bytes per second for each snapshot, restore or verification; 0 for no limit.
     pub bytes_per_second: u64,
-}
-
-/// Where metrics and health are served.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct HttpConfig {
-    /// Address and port of /metrics, /healthz and /readyz.
-    pub address: SocketAddr,
-    /// Connections at once.
-    pub max_connections: usize,
-    /// The TLS of this port; none: that of gRPC.
-    pub tls: Option<TlsConfig>,
 }
 
 /// Where data is kept, and the log.
@@ -224,7 +216,7 @@ pub struct MemoryConfig {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct LimitsConfig {
-    /// Maximum open gRPC connections. Further ones are closed immediately.
+    /// Maximum open connections for gRPC and JSON. Further ones are closed immediately.
     pub max_connections: usize,
     /// Requests in flight on one connection.
     pub max_streams_per_connection: u32,
@@ -292,16 +284,6 @@ impl Default for ServerConfig {
             shutdown_grace_ms: 30_000,
             connection_age_ms: 0,
             tls: TlsConfig::default(),
-        }
-    }
-}
-
-impl Default for HttpConfig {
-    fn default() -> Self {
-        Self {
-            address: SocketAddr::from((Ipv4Addr::LOCALHOST, 7879)),
-            max_connections: 64,
-            tls: None,
         }
     }
 }

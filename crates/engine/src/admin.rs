@@ -8,6 +8,7 @@ pub(crate) mod cluster_status;
 mod declarations;
 mod descriptions;
 pub(crate) mod levels;
+mod maps;
 mod membership;
 mod moves;
 mod readiness;

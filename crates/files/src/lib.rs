@@ -44,5 +44,5 @@ pub use reader::{Batch, Chunk, ChunkSize, Reader};
 pub use repeats::Repeats;
 pub use source::Source;
 pub use values::packed::NumberType;
-pub use values::{moment, parse_sparse, parse_value, parse_vector, scalars};
+pub use values::{parse_sparse, parse_value, parse_vector, scalars};
 pub use vicinal_filter::DateOrder;

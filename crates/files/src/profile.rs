@@ -5,10 +5,10 @@ use crate::values::bytes::{ByteSample, from_base64, is_hexadecimal};
 use crate::values::cell::Cell;
 use crate::values::number::{self, NumberError};
 use crate::values::packed::NumberType;
-use crate::values::{literal, moment, scalar, vector};
+use crate::values::{literal, scalar, vector};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashSet};
-use vicinal_filter::{DateOrder, TimestampError};
+use vicinal_filter::{DateOrder, TimestampError, moment};
 use vicinal_types::limits::{ARRAY_ITEMS_MAX, DIM_MAX, STRING_BYTES_MAX};
 use vicinal_types::{IdType, ScalarType};
 

@@ -3,7 +3,6 @@
 pub(crate) mod bytes;
 pub(crate) mod cell;
 pub(crate) mod literal;
-pub mod moment;
 pub(crate) mod number;
 pub(crate) mod packed;
 pub(crate) mod scalar;

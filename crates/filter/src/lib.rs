@@ -105,6 +105,7 @@ mod filter;
 mod grammar;
 mod json;
 mod lookup;
+pub mod moment;
 mod number;
 mod operand;
 mod parse;

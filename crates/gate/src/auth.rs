@@ -4,6 +4,7 @@
 
 mod claimed;
 mod cluster;
+mod cookies;
 mod credentials;
 mod first_start;
 mod hashing;
@@ -82,6 +83,11 @@ impl Auth {
     /// Returns the users, keys and roles as they are now.
     pub fn registry(&self) -> Result<Arc<Registry>> {
         self.store.registry()
+    }
+
+    /// Says whether requests need no credentials.
+    pub fn is_open(&self) -> Result<bool> {
+        Ok(!self.is_never_open && !self.registry()?.has_callers())
     }
 
     /// Lets a request in and notes its caller in the record. Returns the quota of a key that
@@ -193,6 +199,7 @@ impl Auth {
         };
         match Credentials::parse(header).ok_or(Refusal::Malformed)? {
             Credentials::Key(text) => registry.caller_of_key(text, now_us),
+            Credentials::Cookie(text) => registry.caller_of_cookie(text, now_us),
             Credentials::Token(text) => {
                 let tokens = self.tokens.as_ref();
                 let tokens =

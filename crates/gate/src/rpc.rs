@@ -58,6 +58,7 @@ const TABLE: &[Row] = &[
     unary("Search.SearchBatch", OnObject(Read), Reads),
     unary("Search.Explain", OnObject(Read), Reads),
     unary("Search.Analyze", OnObject(Read), Reads),
+    unary("Search.Map", OnObject(Read), Reads),
     unary("Rows.Insert", OnObject(Write), Writes),
     unary("Rows.Upsert", OnObject(Write), Writes),
     unary("Rows.Update", OnObject(Write), Writes),
@@ -171,6 +172,11 @@ impl Rpc {
             .unwrap_or(Self::UNKNOWN)
     }
 
+    /// Finds the RPC that is called `Service.Method`.
+    pub fn named(name: &str) -> Option<Self> {
+        (Self::FIRST_OF_OURS..Self::COUNT).map(Self).find(|rpc| rpc.name() == name)
+    }
+
     /// Finds the route of a path on the HTTP port.
     pub fn route(path: &str) -> Self {
         let mut routes = (Self::HEALTHZ.0..Self::FIRST_OF_OURS).map(Self);
@@ -200,7 +206,7 @@ impl Rpc {
     /// Says whether it reads or writes rows, and should not take long.
     pub(crate) fn is_quick(self) -> bool {
         let name = self.name();
-        name.starts_with("Search.")
+        name.starts_with("Search.") && name != "Search.Map"
             || name.starts_with("Rows.") && !self.is_stream() && name != "Rows.Flush"
     }
 

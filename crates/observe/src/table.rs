@@ -74,7 +74,7 @@ const REQUESTS: &[Metric] = &[
     counter("vicinal_rows_written_total", "", "Rows inserted, changed or deleted."),
     counter("vicinal_received_bytes_total", "", "Bytes from the connections of clients."),
     counter("vicinal_sent_bytes_total", "", "Bytes to them."),
-    gauge("vicinal_connections", "", "Open gRPC connections."),
+    gauge("vicinal_connections", "", "Open connections of clients, over gRPC and HTTP."),
 ];
 
 const SEARCHES: &[Metric] = &[

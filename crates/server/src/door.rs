@@ -38,7 +38,7 @@ type Method = Box<dyn Fn(Request) -> Answer + Send + Sync>;
 
 /// Serves clients on the gRPC port, and forwarded reads on the peer port.
 pub(crate) struct GrpcDoor {
-    pub(crate) gate: Gate,
+    pub(crate) gate: Arc<Gate>,
     pub(crate) health: HealthReporter,
     service: Arc<Service>,
     message_bytes: usize,
@@ -51,7 +51,7 @@ pub(crate) struct GrpcDoor {
 impl GrpcDoor {
     /// A door whose messages are at most `message_bytes` long.
     pub(crate) fn new(
-        gate: Gate,
+        gate: Arc<Gate>,
         service: Arc<Service>,
         message_bytes: usize,
     ) -> Result<Self, reflection::Error> {
@@ -98,8 +98,7 @@ impl GrpcDoor {
         serve: impl Fn(Exchange<(Arc<Service>, H), Unpacked>) -> Answer + Send + Sync + 'static,
     ) {
         let (service, bytes_max) = (Arc::clone(&self.service), self.message_bytes);
-        let rpc = Rpc::all().find(|rpc| rpc.name() == name);
-        let rpc = rpc.expect("a test holds the handlers against the gate's table");
+        let rpc = Rpc::named(name).expect("a test holds the handlers against the gate's table");
         self.ours[rpc.number()] = Some(Box::new(move |request| {
             let state = (Arc::clone(&service), handler);
             serve(Exchange {

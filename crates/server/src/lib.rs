@@ -14,7 +14,7 @@
 //! use vicinal_server::run;
 //!
 //! let config = Config::load(Some(Path::new("vicinal.yaml")), std::env::vars())?;
-//! run(config)?; // until SIGTERM
+//! run(config, None)?; // until SIGTERM
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 

@@ -23,6 +23,7 @@ use vicinal_gate::Audit;
 use vicinal_gate::Gate;
 use vicinal_gate::Records;
 use vicinal_gate::{Auth, AuthParts};
+use vicinal_http::{HttpDoor, Sample};
 use vicinal_observe::{Recorder, held_bytes, process, start_logs};
 use vicinal_service::{Collector, Service, ServiceParts};
 use vicinal_snapshots::check_store;
@@ -56,6 +57,8 @@ pub struct Running {
     life: watch::Sender<Life>,
     stop: watch::Sender<bool>,
     serving: JoinHandle<()>,
+    http: Arc<HttpPort>,
+    grace: Duration,
     /// Dropping the set ends its tasks.
     background: JoinSet<()>,
     membership: Option<Membership>,
@@ -74,26 +77,27 @@ impl Server {
         clock: Arc<dyn Clock>,
     ) -> Pin<Box<dyn Future<Output = Result<Running, StartError>> + Send>> {
         // Without the box, each crate that calls this would compile the ports again.
-        Box::pin(Self::starting(config, clock))
+        Box::pin(Self::starting(config, clock, None))
     }
 
-    async fn starting(config: Config, clock: Arc<dyn Clock>) -> Result<Running, StartError> {
-        let started = clock.now();
-        config.check()?;
-        vicinal_distance::from_environment()?;
-        let recorder = Recorder::of_process()?;
-        let files = KeyFiles::read(&config, Arc::clone(&clock))?;
-        let collector = Collector::of(&config.traces)?;
-        let grpc = listen("server.address", config.server.address).await?;
-        let http = listen("http.address", config.http.address).await?;
-        let (grpc_addr, http_addr) = (local(&grpc)?, local(&http)?);
+    async fn starting(
+        config: Config,
+        clock: Arc<dyn Clock>,
+        sample: Option<Sample>,
+    ) -> Result<Running, StartError> {
+        let (started, recorder) = (clock.now(), Recorder::of_process()?);
+        let (files, collector) = prepare(&config, &clock)?;
+        let (grpc, grpc_addr) = listen("server.address", config.server.address).await?;
+        let (listener, http_addr) = listen("http.address", config.http.address).await?;
         let membership = Membership::start(&config, grpc_addr, &clock)?;
         let entrance = membership.as_ref().map(|member| Arc::clone(&member.entrance));
 
         let (life, lives) = watch::channel(entrance.clone().map_or(Life::Opening, Life::Entering));
-        let port = HttpPort { life: lives, recorder: recorder.clone(), config: config.clone() };
+        let connections = Arc::new(Connections::new(config.limits.max_connections));
+        let http = Arc::new(HttpPort::new(&config, lives, recorder.clone(), connections.clone()));
         let mut background = JoinSet::new();
-        background.spawn(port.serve(http, Handshakes::new(files.http.clone(), &config)));
+        let handshakes = Handshakes::new(files.http.clone(), &config);
+        background.spawn(Arc::clone(&http).serve(listener, handshakes));
         background.spawn(recorder.keep_up());
         background.spawn(files.clone().keep_fresh());
         let handshakes = Handshakes::new(files.grpc.clone(), &config);
@@ -103,20 +107,19 @@ impl Server {
             None => opening.await?,
         };
         let (engine, auth) = (opened.engine.clone(), Arc::clone(&opened.auth));
-        let connections = Arc::new(Connections::new(config.limits.max_connections));
         let service = opened.service((&config, collector), &connections, &clock, started);
         let door = door(&config, &service).await?;
-        let health = door.health.clone();
+        let (health, gate) = (door.health.clone(), Arc::clone(&door.gate));
         if let Some(member) = &membership {
             member.serve(Arc::clone(&door), Arc::clone(&auth));
             background.spawn(report_refusals(engine.clone(), health.clone(), life.subscribe()));
         }
         let (stop, stopped) = watch::channel(false);
-        let port =
-            GrpcPort::new(door, &config, GrpcPortParts { connections, handshakes, entrance });
-        let serving = tokio::spawn(Arc::new(port).serve(grpc, stopped));
+        let parts = GrpcPortParts { connections, handshakes, entrance };
+        let serving = tokio::spawn(GrpcPort::new(door, &config, parts).serve(grpc, stopped));
         background.spawn(Arc::clone(&service).keep_watch());
-        life.send_replace(Life::Serving(service));
+        let door = Arc::new(HttpDoor::new(gate, Arc::clone(&service), &config, sample));
+        life.send_replace(Life::Serving(service, door));
         let running = Running {
             grpc_addr,
             http_addr,
@@ -127,6 +130,8 @@ impl Server {
             life,
             stop,
             serving,
+            http,
+            grace: Duration::from_millis(config.server.shutdown_grace_ms),
             background,
             membership,
         };
@@ -141,7 +146,7 @@ impl Running {
         self.grpc_addr
     }
 
-    /// Where metrics and health are served.
+    /// Where JSON, the console, metrics and health are served.
     pub fn http_addr(&self) -> SocketAddr {
         self.http_addr
     }
@@ -169,7 +174,8 @@ impl Running {
         }
         self.membership.iter().for_each(Membership::stop_serving);
         self.stop.send_replace(true);
-        if let Err(error) = self.serving.await {
+        let finishing = self.http.finish(tokio::time::Instant::now() + self.grace);
+        if let (Err(error), ()) = tokio::join!(self.serving, finishing) {
             tracing::error!(%error, "the gRPC port ended in a bug");
         }
         let (engine, membership) = (self.engine, self.membership);
@@ -221,6 +227,12 @@ impl Running {
             process::isa(),
             took.as_millis(),
         );
+        let scheme = if config.http_tls().is_on() { "https" } else { "http" };
+        let address = match self.http_addr {
+            all if all.ip().is_unspecified() => format!("localhost:{}", all.port()),
+            one => one.to_string(),
+        };
+        tracing::info!("the console is at {scheme}://{address}/console/");
         if let Some(address) = self.peer_addr() {
             tracing::info!(
                 "this is node {}, with the peer port {address}",
@@ -230,11 +242,12 @@ impl Running {
     }
 }
 
-/// Sets up logging and the runtime, then serves until SIGTERM or SIGINT.
+/// Sets up logging and the runtime, then serves until SIGTERM or SIGINT. The console offers the
+/// sample's rows while the server is empty.
 ///
 /// # Errors
 /// [`StartError`], in one line that says what to do.
-pub fn run(config: Config) -> Result<(), StartError> {
+pub fn run(config: Config, sample: Option<Sample>) -> Result<(), StartError> {
     config.check()?;
     start_logs(&config.log)?;
     process::raise_open_files(config.limits.max_connections);
@@ -246,7 +259,7 @@ pub fn run(config: Config) -> Result<(), StartError> {
     let outcome = runtime.block_on(async {
         let mut signals = Signals::listen()?;
         let running = tokio::select! {
-            started = Server::start(config, Arc::new(SystemClock)) => started?,
+            started = Server::starting(config, Arc::new(SystemClock), sample) => started?,
             signal = signals.next() => {
                 tracing::info!("got {signal} before the server had started");
                 return Ok(());
@@ -264,11 +277,9 @@ pub fn run(config: Config) -> Result<(), StartError> {
 /// # Errors
 /// [`StartError`], in one line that says what to do.
 pub fn check(config: &Config) -> Result<(), StartError> {
-    config.check()?;
-    vicinal_distance::from_environment()?;
-    engine_options(config, Arc::new(SystemClock))?;
-    KeyFiles::read(config, Arc::new(SystemClock))?;
-    Collector::of(&config.traces)?;
+    let clock: Arc<dyn Clock> = Arc::new(SystemClock);
+    prepare(config, &clock)?;
+    engine_options(config, clock)?;
     membership::read_secret(config)?;
     if config.snapshots.store.is_empty() {
         return Ok(());
@@ -305,13 +316,25 @@ impl Signals {
     }
 }
 
-async fn listen(key: &'static str, address: SocketAddr) -> Result<TcpListener, StartError> {
-    let listener = TcpListener::bind(address).await;
-    listener.map_err(|source| StartError::Listen { key, address, source })
+/// Checks the settings, and reads the files that they name.
+fn prepare(
+    config: &Config,
+    clock: &Arc<dyn Clock>,
+) -> Result<(KeyFiles, Option<Collector>), StartError> {
+    config.check()?;
+    vicinal_distance::from_environment()?;
+    Ok((KeyFiles::read(config, Arc::clone(clock))?, Collector::of(&config.traces)?))
 }
 
-fn local(listener: &TcpListener) -> Result<SocketAddr, StartError> {
-    listener.local_addr().map_err(StartError::Runtime)
+/// Binds a port, and tells its address.
+async fn listen(
+    key: &'static str,
+    address: SocketAddr,
+) -> Result<(TcpListener, SocketAddr), StartError> {
+    let listener = TcpListener::bind(address).await;
+    let listener = listener.map_err(|source| StartError::Listen { key, address, source })?;
+    let bound = listener.local_addr().map_err(StartError::Runtime)?;
+    Ok((listener, bound))
 }
 
 /// Opens the engine and reads its users. Refuses to expose a server that has none.
@@ -419,7 +442,7 @@ async fn door(config: &Config, service: &Arc<Service>) -> Result<Arc<GrpcDoor>, 
     engine.count_memory("allocator: free and overhead", held_bytes);
     engine.count_memory("request messages", gate.request_bytes());
     engine.count_process_memory(process::anonymous_bytes);
-    let door = GrpcDoor::new(gate, Arc::clone(service), config.limits.message_bytes)?;
+    let door = GrpcDoor::new(Arc::new(gate), Arc::clone(service), config.limits.message_bytes)?;
     set_health(&door.health, ServingStatus::Serving).await;
     Ok(Arc::new(door))
 }

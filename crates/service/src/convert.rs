@@ -28,6 +28,12 @@ mod vectors;
 #[cfg(test)]
 mod tests;
 
+// Doors that read declarations in another form make their messages with these.
+pub use collections::id_type_out;
+pub use indexes::index_out;
+pub use scalar_columns::scalar_column_out;
+pub use vectors::{element_out, metric_out};
+
 pub(crate) use access::{
     claims_in, grant_in, grant_out, key_limits_in, key_out, principal_out, right_in, role_out,
     user_out,

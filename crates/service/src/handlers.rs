@@ -4,9 +4,11 @@ mod access;
 mod admin;
 mod cluster;
 mod collections;
+mod declared;
 mod doctor;
 mod export;
 mod gauges;
+mod maps;
 mod monitoring;
 mod profiles;
 mod reads;
@@ -16,11 +18,14 @@ mod snapshots;
 mod store;
 mod writes;
 
+pub use declared::Declared;
+
 use crate::convert::Defaults;
 use crate::local::{Local, shutting_down};
 use crate::monitor::{Collector, Monitor, MonitorParts};
 use crate::route::Router;
 use doctor::Doctor;
+use maps::RunningMaps;
 use profiles::Profiles;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -52,6 +57,7 @@ pub struct Service {
     /// Maximum bytes per second for each snapshot job; 0 for no limit.
     snapshot_rate: u64,
     store_reads: StoreReads,
+    maps: RunningMaps,
     profiles: Profiles,
     monitor: Arc<Monitor>,
     doctor: Doctor,
@@ -109,6 +115,7 @@ impl Service {
             snapshots,
             snapshot_rate: config.snapshots.bytes_per_second,
             store_reads: StoreReads::default(),
+            maps: RunningMaps::default(),
             profiles: Profiles::new(config),
         }
     }

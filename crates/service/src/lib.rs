@@ -18,7 +18,8 @@ mod monitor;
 mod route;
 mod table;
 
-pub use handlers::{Service, ServiceParts};
+pub use convert::{element_out, id_type_out, index_out, metric_out, scalar_column_out};
+pub use handlers::{Declared, Service, ServiceParts};
 pub use local::{Answers, Boxed};
 pub use monitor::{Collector, settings_signs};
 pub use table::{Door, Handler, offer_handlers};

@@ -58,6 +58,7 @@ fn data(door: &mut impl Door) {
         unary "Search.SearchBatch" search_batch(SearchBatchRequest) -> SearchBatchResponse;
         unary "Search.Explain" explain(ExplainRequest) -> ExplainResponse;
         unary "Search.Analyze" analyze(AnalyzeRequest) -> AnalyzeResponse;
+        unary "Search.Map" map(MapRequest) -> MapResponse;
         unary "Rows.Insert" insert(InsertRequest) -> InsertResponse;
         unary "Rows.Upsert" upsert(UpsertRequest) -> UpsertResponse;
         unary "Rows.Update" update(UpdateRequest) -> UpdateResponse;

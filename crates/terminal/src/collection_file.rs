@@ -17,7 +17,8 @@ use vicinal_client::{
     SegmentLimits, Tier, VectorType,
 };
 use vicinal_config::{parse_yaml, yaml_text};
-use vicinal_files::{Choices, VectorChoice, moment};
+use vicinal_files::{Choices, VectorChoice};
+use vicinal_filter::moment;
 use vicinal_types::limits::SHARDS_MAX;
 
 /// A declared collection; configs/collection.yaml shows every key.

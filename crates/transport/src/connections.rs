@@ -1,10 +1,10 @@
-//! Counts the connections of the gRPC port, and their bytes.
+//! Counts the connections of clients, over gRPC and HTTP, and their bytes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Counts and limits the port's connections.
+/// Counts and limits the connections of clients.
 pub struct Connections {
     free: Arc<Semaphore>,
     max: usize,
@@ -13,7 +13,7 @@ pub struct Connections {
     sent_bytes: AtomicU64,
 }
 
-/// The port's traffic since the start, before TLS.
+/// Their traffic since the start, before TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Traffic {
     /// Connections that were opened.
@@ -38,13 +38,23 @@ impl Connections {
 
     /// Takes a place for a new connection. If there is none, it logs a warning.
     pub fn enter(&self) -> Option<OwnedSemaphorePermit> {
-        self.opened.fetch_add(1, Ordering::Relaxed);
-        let permit = Arc::clone(&self.free).try_acquire_owned().ok();
+        self.count_opened();
+        let permit = self.place();
         if permit.is_none() {
             let max = self.max;
             tracing::warn!(max, "a connection was refused: limits.max_connections are open");
         }
         permit
+    }
+
+    /// Takes a place for a connection that is not counted yet.
+    pub fn place(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.free).try_acquire_owned().ok()
+    }
+
+    /// Counts a new connection.
+    pub fn count_opened(&self) {
+        self.opened.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Counts bytes that came.

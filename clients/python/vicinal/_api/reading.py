@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 from .._data.encoding import checked_ids, ids_message
 from .._data.frames import SLICE_ROWS, column_values
+from .._data.pictures import Picture
 from .._data.rows import Rows, of_pages
 from .._data.schema import Schema
 from .._data.values import filter_message, from_message, is_many
@@ -206,6 +207,37 @@ async def aggregate(
         named(keys, group["keys"]) | {"count(*)": group["rows"]} | named(computed, group["values"])
         for group in answer["groups"][:limit]
     ]
+
+
+async def map(
+    self: CollectionHandle,
+    filter: str | None = None,
+    *,
+    parameters: Parameters | None = None,
+    vector_column: str | None = None,
+    rows: int | None = None,
+    colour_by: str | None = None,
+    with_queries: bool = False,
+    partial_ok: bool = False,
+    consistency: Consistency | None = None,
+) -> Picture:
+    """Draws a sample of the vectors as points in a plane. This takes up to some seconds.
+
+    vector_column: the column to draw, if not the default one.
+    rows: the size of the sample, at most and by default 10,000.
+    colour_by: a scalar column whose values come with the points.
+    with_queries: also place the recent queries of all users. This needs the right `manage`.
+    """
+    remote = remote_of(self)
+    request: Message = {
+        "filter": filter_message(filter, parameters),
+        "vector_column": vector_column,
+        "rows": rows,
+        "colour_by": colour_by,
+        "with_queries": with_queries,
+        "options": {"partial_ok": partial_ok, "consistency": consistency},
+    }
+    return Picture(await remote.call("Search/Map", request), await remote.fresh_schema())
 
 
 def _term(text: str, outer: str) -> Message:

@@ -52,6 +52,7 @@ impl Config {
     fn check_access(&self) -> Result<(), ConfigError> {
         self.server.tls.check("server.tls")?;
         self.http_tls().check("http.tls")?;
+        self.http.check_names()?;
         self.auth.jwt.check()?;
         within("server.connection_age_ms", self.server.connection_age_ms, &(0..=MS_MAX))?;
         within("audit.file_bytes", self.audit.file_bytes, &(4_096..=1 << 30))?;

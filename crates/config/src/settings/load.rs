@@ -12,6 +12,9 @@ const PREFIX: &str = "VICINAL_";
 /// The separator between section and key.
 const SEPARATOR: &str = "__";
 
+/// Settings whose variables may have names between commas.
+const LISTS_OF_NAMES: [&str; 3] = ["tiering.warm_up", "http.origins", "http.hosts"];
+
 impl Config {
     /// Reads the file, if any, and overrides it with the variables in `env` that are named
     /// `VICINAL_SECTION__KEY`.
@@ -68,7 +71,7 @@ impl Config {
             } else if path == "cluster.join" && !value.trim_start().starts_with("[\"") {
                 let addresses = value.split(',').map(str::trim);
                 addresses.filter(|address| !["", "[]"].contains(address)).collect()
-            } else if path == "tiering.warm_up" && !value.contains('"') {
+            } else if LISTS_OF_NAMES.contains(&path.as_str()) && !value.contains('"') {
                 let names = value.trim().trim_matches(['[', ']']).split(',').map(str::trim);
                 names.filter(|name| !name.is_empty()).collect()
             } else {

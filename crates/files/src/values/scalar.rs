@@ -1,13 +1,13 @@
 //! Cells as ids and as values of scalar columns.
 
 use super::cell::{Cell, json_string};
+use super::literal;
 use super::number::{self, NumberError};
-use super::{literal, moment};
 use crate::error::shown;
 use crate::options::Decimal;
 use std::borrow::Cow;
 use vicinal_client::Scalars;
-use vicinal_filter::{DateOrder, TimestampError};
+use vicinal_filter::{DateOrder, TimestampError, moment};
 use vicinal_types::limits::{ID_BYTES_MAX, STRING_BYTES_MAX};
 use vicinal_types::{ArrayItem, IdType, RowId, ScalarType, ScalarValue, ValueError};
 

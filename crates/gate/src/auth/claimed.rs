@@ -16,6 +16,7 @@ impl Auth {
         };
         match Credentials::parse(header)? {
             Credentials::Key(text) => Key::id_in(text).map(|id| format!("key-id:{id}")),
+            Credentials::Cookie(_) => None,
             Credentials::Token(text) => {
                 Some(Caller::Token(self.tokens.as_ref()?.get().remembered(text)?).to_string())
             }

@@ -49,7 +49,9 @@ impl Auth {
             Ok(principal) => {
                 manages(record) || check_need(principal, record.rpc.requirement()).is_err()
             }
-            Err(Refusal::Key(_) | Refusal::Password | Refusal::Certificate(_)) => true,
+            Err(
+                Refusal::Key(_) | Refusal::Password | Refusal::Certificate(_) | Refusal::Cookie,
+            ) => true,
             Err(Refusal::Missing) => record.forwarded.is_some(),
             Err(
                 Refusal::Plaintext

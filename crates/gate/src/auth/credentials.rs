@@ -5,10 +5,14 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 use http::HeaderValue;
 use vicinal_access::{Key, Secret};
 
+/// The start of a cookie that holds a token.
+pub(super) const TOKEN_COOKIE: &str = "token:";
+
 /// Credentials that are not checked yet.
 pub(super) enum Credentials<'a> {
     Key(&'a str),
     Token(&'a str),
+    Cookie(&'a str),
     Password { user: String, password: Secret },
 }
 
@@ -21,6 +25,11 @@ impl<'a> Credentials<'a> {
                 return Some(Self::Key(text));
             }
             return text.contains('.').then_some(Self::Token(text));
+        }
+        // The door for HTTP passes a browser's cookie on in this form.
+        if scheme == "Cookie" {
+            let cookie = Self::Cookie(text);
+            return Some(text.strip_prefix(TOKEN_COOKIE).map_or(cookie, Self::Token));
         }
         if !scheme.eq_ignore_ascii_case("basic") {
             return None;

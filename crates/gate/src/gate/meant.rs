@@ -25,9 +25,16 @@ pub(super) async fn note(record: &Record, body: impl Body<Error: Into<StdError>>
     };
     let body = Limited::new(body, limits::ACCESS_RECORD_BYTES_MAX).collect();
     let Ok(Ok(body)) = tokio::time::timeout(WAIT_MAX, body).await else { return };
-    // All these messages have the name as their first field, and this one has no other.
-    let named = body.to_bytes().get(PREFIX_BYTES..).map(v1::DropRoleRequest::decode);
-    if let Some(Ok(named)) = named {
-        record.note_meant(kind, &named.name);
+    if let Some(name) = name_in(&body.to_bytes()) {
+        record.note_meant(kind, &name);
     }
+}
+
+/// All these messages have the name as their first field. A gRPC message never begins like JSON.
+fn name_in(body: &[u8]) -> Option<String> {
+    if let Ok(json) = serde_json::from_slice::<serde_json::Value>(body) {
+        return json["name"].as_str().map(str::to_owned);
+    }
+    // This message has no other field.
+    Some(v1::DropRoleRequest::decode(body.get(PREFIX_BYTES..)?).ok()?.name)
 }

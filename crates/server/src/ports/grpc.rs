@@ -70,7 +70,7 @@ pub(crate) struct GrpcPort {
 
 impl GrpcPort {
     /// The port's settings, in front of `door`.
-    pub(crate) fn new(door: Arc<GrpcDoor>, config: &Config, parts: GrpcPortParts) -> Self {
+    pub(crate) fn new(door: Arc<GrpcDoor>, config: &Config, parts: GrpcPortParts) -> Arc<Self> {
         let (server, limits) = (&config.server, &config.limits);
         let mut http2 = http2::Builder::new(TokioExecutor::new());
         http2
@@ -85,7 +85,7 @@ impl GrpcPort {
             .max_pending_accept_reset_streams(RESET_STREAMS_PENDING_MAX)
             .keep_alive_interval(duration_ms(server.keepalive_interval_ms))
             .keep_alive_timeout(Duration::from_millis(server.keepalive_timeout_ms));
-        Self {
+        Arc::new(Self {
             door,
             http2,
             connections: parts.connections,
@@ -93,7 +93,7 @@ impl GrpcPort {
             entrance: parts.entrance,
             age: duration_ms(server.connection_age_ms),
             grace: Duration::from_millis(server.shutdown_grace_ms),
-        }
+        })
     }
 
     /// Accepts connections until `stop` says true, then lets requests in flight

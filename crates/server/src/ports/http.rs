@@ -1,5 +1,7 @@
-//! The HTTP port: /metrics, /healthz, /readyz and the profiles below /debug.
+//! The HTTP port: /metrics, /healthz, /readyz and the profiles below /debug. All else goes to the
+//! door for HTTP.
 
+mod connection;
 mod debug;
 
 use super::ACCEPT_PAUSE;
@@ -9,33 +11,23 @@ use ::http::{HeaderMap, Method, Request, Response, StatusCode, header};
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use std::convert::Infallible;
-use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 use vicinal_config::{AuthRequired, Config};
 use vicinal_gate::Auth;
 use vicinal_gate::{Requirement, Rpc};
+use vicinal_http::{Body, Browsers, HttpDoor, is_from_browser};
 use vicinal_observe::{Recorder, Scrape};
 use vicinal_service::Service;
-use vicinal_transport::Handshakes;
 use vicinal_transport::Remote;
 use vicinal_transport::status;
+use vicinal_transport::{Connections, Handshakes};
 use vicinal_types::Error;
-
-/// How long a request's headers may take.
-const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Bytes of a request's headers, with room for a token.
-const HEADER_BYTES_MAX: usize = 16 * 1024;
 
 /// How far the server has come in its life.
 #[derive(Clone)]
@@ -45,7 +37,7 @@ pub(crate) enum Life {
     /// A node with a peer port opens its engine, or is not in its cluster yet.
     Entering(Arc<Entrance>),
     /// Requests are served.
-    Serving(Arc<Service>),
+    Serving(Arc<Service>, Arc<HttpDoor>),
     /// No new requests are taken.
     Stopping(Weak<Auth>),
 }
@@ -53,21 +45,43 @@ pub(crate) enum Life {
 /// Everything that the port shows.
 pub(crate) struct HttpPort {
     /// How far the server has come in its life.
-    pub life: watch::Receiver<Life>,
+    life: watch::Receiver<Life>,
     /// The process's counters and histograms.
-    pub recorder: Recorder,
-    /// The settings.
-    pub config: Config,
+    recorder: Recorder,
+    config: Config,
+    /// The places of the API's connections.
+    connections: Arc<Connections>,
+    /// The places of all others.
+    probes: Arc<Semaphore>,
+    /// Each connection of the API has a receiver. `true` cuts them off.
+    busy: watch::Sender<bool>,
 }
 
 impl HttpPort {
+    pub(crate) fn new(
+        config: &Config,
+        life: watch::Receiver<Life>,
+        recorder: Recorder,
+        connections: Arc<Connections>,
+    ) -> Self {
+        let probes = Arc::new(Semaphore::new(config.http.max_connections));
+        let (config, busy) = (config.clone(), watch::Sender::new(false));
+        Self { life, recorder, config, connections, probes, busy }
+    }
+
+    /// Once the server stops: lets the API's requests finish, and cuts them off at the deadline.
+    pub(crate) async fn finish(&self, deadline: Instant) {
+        if tokio::time::timeout_at(deadline, self.busy.closed()).await.is_err() {
+            tracing::warn!("HTTP requests were cut off: server.shutdown_grace_ms is over");
+            self.busy.send_replace(true);
+            self.busy.closed().await;
+        }
+    }
+
     /// Serves the port until the task is aborted.
-    pub(crate) async fn serve(self, listener: TcpListener, handshakes: Handshakes) {
-        let config = self.config.http.clone();
-        let port = Arc::new(self);
-        let connections = Arc::new(Semaphore::new(config.max_connections));
+    pub(crate) async fn serve(self: Arc<Self>, listener: TcpListener, handshakes: Handshakes) {
         let mut tasks = JoinSet::new();
-        tasks.spawn(debug::end_profiles_at_stop(port.life.clone()));
+        tasks.spawn(debug::end_profiles_at_stop(self.life.clone()));
         loop {
             let stream = tokio::select! {
                 accepted = listener.accept() => match accepted {
@@ -80,42 +94,29 @@ impl HttpPort {
                 },
                 Some(_) = tasks.join_next(), if !tasks.is_empty() => continue,
             };
-            let Ok(permit) = Arc::clone(&connections).try_acquire_owned() else {
-                tracing::warn!(
-                    max = config.max_connections,
-                    "an HTTP connection was refused: http.max_connections are open"
-                );
-                continue;
-            };
-            let port = Arc::clone(&port);
-            let handshakes = handshakes.clone();
+            let Some(seat) = self.seat() else { continue };
+            let (port, handshakes) = (Arc::clone(&self), handshakes.clone());
             tasks.spawn(async move {
-                let _permit = permit;
-                if let Err(error) = port.converse(stream, &handshakes).await {
+                if let Err(error) = port.converse(stream, &handshakes, seat).await {
                     tracing::debug!(%error, "an HTTP connection ended early");
                 }
             });
         }
     }
 
-    async fn converse(&self, stream: TcpStream, handshakes: &Handshakes) -> io::Result<()> {
-        let (stream, remote) = handshakes.accept(stream).await?;
-        // One request for each handshake, so that a withdrawn certificate ends at once.
-        let keeps_alive = remote.certificate.is_none();
-        let remote = &Arc::new(remote);
-        let service = service_fn(|request| async move {
-            Ok::<_, Infallible>(self.answer(&request, remote).await)
-        });
-        let connection = http1::Builder::new()
-            .timer(TokioTimer::new())
-            .keep_alive(keeps_alive)
-            .header_read_timeout(HEADER_TIMEOUT)
-            .max_buf_size(HEADER_BYTES_MAX)
-            .serve_connection(TokioIo::new(stream), service);
-        connection.await.map_err(io::Error::other)
+    async fn api(&self, request: Request<Incoming>, remote: Arc<Remote>) -> Response<Body> {
+        let door = match &*self.life.borrow() {
+            Life::Serving(_, door) => Ok(Arc::clone(door)),
+            Life::Opening | Life::Entering(_) => Err("the server is not ready; see /readyz"),
+            Life::Stopping(_) => Err("the server is shutting down"),
+        };
+        match door {
+            Ok(door) => door.answer(request.map(Body::new), remote).await,
+            Err(reason) => vicinal_http::refusal(&Error::unavailable(reason)),
+        }
     }
 
-    async fn answer(
+    async fn probe(
         &self,
         request: &Request<Incoming>,
         remote: &Arc<Remote>,
@@ -136,7 +137,7 @@ impl HttpPort {
             }
             _ => text(
                 StatusCode::NOT_FOUND,
-                "there are /metrics, /healthz, /readyz, /debug/cpu, /debug/heap and /debug/tasks\n",
+                "there are /console, /openapi.json, /metrics, /healthz, /readyz, /debug/cpu, /debug/heap and /debug/tasks\n",
             ),
         }
     }
@@ -148,6 +149,10 @@ impl HttpPort {
         headers: &HeaderMap,
         remote: &Arc<Remote>,
     ) -> Result<(), Error> {
+        // Prometheus may call an open server by any name, and a web page may not.
+        if is_from_browser(headers) && self.is_open()? {
+            Browsers::new(&self.config).check_host(headers)?;
+        }
         let Config { http, auth, server, .. } = &self.config;
         let is_loopback = http.address.ip().is_loopback();
         let is_local =
@@ -164,7 +169,7 @@ impl HttpPort {
                 return Ok(());
             }
             Life::Opening | Life::Entering(_) => None,
-            Life::Serving(service) => Some(Arc::clone(service.auth())),
+            Life::Serving(service, _) => Some(Arc::clone(service.auth())),
             Life::Stopping(auth) => auth.upgrade(),
         };
         let auth =
@@ -175,12 +180,22 @@ impl HttpPort {
         admitted.map(drop)
     }
 
+    /// Whether it has no users, or does not know yet.
+    fn is_open(&self) -> Result<bool, Error> {
+        match &*self.life.borrow() {
+            Life::Serving(service, _) => service.auth().is_open(),
+            Life::Opening | Life::Entering(_) | Life::Stopping(_) => {
+                Ok(!self.config.needs_credentials())
+            }
+        }
+    }
+
     fn readiness(&self) -> Response<Full<Bytes>> {
         let reason = match &*self.life.borrow() {
             Life::Opening => Some("not ready: the data directory is being opened\n".to_owned()),
             Life::Stopping(_) => Some("not ready: the server is shutting down\n".to_owned()),
             Life::Entering(entrance) => Some(format!("not ready: {}\n", entrance.waits_for.lock())),
-            Life::Serving(service) => {
+            Life::Serving(service, _) => {
                 match (service.engine().failure(), service.engine().check_ready()) {
                     (Some(reason), _) => Some(format!("not ready: writes are refused: {reason}\n")),
                     (None, ready) => ready.err().map(|reason| format!("not ready: {reason}\n")),
@@ -197,7 +212,7 @@ impl HttpPort {
         let (life, recorder) = (self.life.borrow().clone(), self.recorder.clone());
         let render = move || {
             let scrape = match life {
-                Life::Serving(service) => service.scrape()?,
+                Life::Serving(service, _) => service.scrape()?,
                 Life::Opening | Life::Entering(_) | Life::Stopping(_) => Scrape::default(),
             };
             Ok::<_, Error>(recorder.text(&scrape))
@@ -250,7 +265,8 @@ mod tests {
     async fn a_server_that_opens_or_stops_is_not_ready_and_says_why() {
         let (life, receiver) = watch::channel(Life::Opening);
         let recorder = Recorder::of_process().expect("the process's recorder");
-        let port = HttpPort { life: receiver, recorder, config: Config::default() };
+        let port =
+            HttpPort::new(&Config::default(), receiver, recorder, Arc::new(Connections::new(1)));
         let check = async |expected: &str| {
             let answer = port.readiness();
             assert_eq!(answer.status(), StatusCode::SERVICE_UNAVAILABLE);

@@ -5,6 +5,7 @@
 mod audit;
 mod callers;
 mod forwarded;
+mod json;
 mod rights;
 mod row_rules;
 mod streams;

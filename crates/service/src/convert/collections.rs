@@ -197,7 +197,8 @@ fn id_type_in(number: i32) -> Result<IdType> {
     }
 }
 
-fn id_type_out(id_type: IdType) -> v1::IdType {
+/// The type of ids in a message.
+pub fn id_type_out(id_type: IdType) -> v1::IdType {
     match id_type {
         IdType::Int64 => v1::IdType::Int64,
         IdType::String => v1::IdType::String,

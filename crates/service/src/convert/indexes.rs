@@ -31,7 +31,7 @@ pub(super) fn index_in(given: v1::IndexSpec, default: IndexSpec) -> Result<Index
 }
 
 /// Index parameters as a description has them.
-pub(super) fn index_out(index: IndexSpec) -> v1::IndexSpec {
+pub fn index_out(index: IndexSpec) -> v1::IndexSpec {
     v1::IndexSpec {
         kind: kind_out(index.kind).into(),
         m: index.m,

@@ -47,7 +47,7 @@ fn index_out(index: ColumnIndex) -> v1::ColumnIndex {
 }
 
 /// The declaration of a scalar column.
-pub(super) fn scalar_column_out(column: &Column, scalar: ScalarType) -> v1::ScalarColumn {
+pub fn scalar_column_out(column: &Column, scalar: ScalarType) -> v1::ScalarColumn {
     let (single, is_array) = match scalar.item() {
         Some(item) => (item.scalar(), true),
         None => (scalar, false),

@@ -135,7 +135,8 @@ pub(super) fn element_in(number: i32) -> Result<Option<ElementType>> {
     }
 }
 
-pub(super) fn element_out(element: ElementType) -> v1::ElementType {
+/// An element type in a message.
+pub fn element_out(element: ElementType) -> v1::ElementType {
     match element {
         ElementType::F32 => v1::ElementType::F32,
         ElementType::F16 => v1::ElementType::F16,
@@ -161,7 +162,8 @@ pub(super) fn metric_in(column: &str, number: i32) -> Result<Metric> {
     }
 }
 
-pub(super) fn metric_out(metric: Metric) -> v1::Metric {
+/// A metric in a message.
+pub fn metric_out(metric: Metric) -> v1::Metric {
     match metric {
         Metric::L2 => v1::Metric::L2,
         Metric::InnerProduct => v1::Metric::InnerProduct,

@@ -105,6 +105,13 @@ pub(crate) fn scroll(
     })
 }
 
+/// The rows of several pages, one after another.
+pub(crate) fn joined_pages(pages: &[v1::RowBatch]) -> Result<v1::RowBatch> {
+    let blocks: Vec<_> = pages.iter().map(|page| Block::of_rows(Some(page))).collect();
+    let rows = |(page, block): (usize, &Block<'_>)| (0..block.ids.len()).map(move |at| (page, at));
+    columns::take(&blocks, &blocks.iter().enumerate().flat_map(rows).collect::<Vec<_>>())
+}
+
 /// Computes figures of groups. Every part sends all its groups, and the limit applies here.
 pub(crate) fn aggregate(
     collection: &CollectionHandle,

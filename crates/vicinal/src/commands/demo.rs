@@ -3,8 +3,11 @@
 mod cluster;
 mod measure;
 mod nodes;
+mod sample;
 mod tier;
 mod words;
+
+pub(super) use sample::sample;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

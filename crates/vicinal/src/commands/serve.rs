@@ -56,7 +56,8 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         vicinal_server::check(&loaded.config).map_err(|error| Failure::new(error.to_string()))?;
         return output::line(loaded.yaml().trim_end());
     }
-    vicinal_server::run(loaded.config).map_err(|error| Failure::new(error.to_string()))
+    vicinal_server::run(loaded.config, Some(super::demo::sample))
+        .map_err(|error| Failure::new(error.to_string()))
 }
 
 /// The settings that a server started here with this file would use.

@@ -45,7 +45,7 @@ impl HttpPort {
         if is_from_page {
             return Err(Error::denied("web pages may not call /debug; type the address instead"));
         }
-        let is_open = !service.auth().registry()?.has_callers() && !self.config.needs_credentials();
+        let is_open = service.auth().is_open()?;
         if is_open && self.config.http.address.ip().is_loopback() && !names_loopback(headers) {
             return Err(Error::denied(
                 "a server without users answers /debug only to `localhost` or a loopback address, and the header Host names neither",
@@ -57,7 +57,7 @@ impl HttpPort {
 
 /// Ends the profiles of both ports when the server begins to stop, which would wait for them.
 pub(super) async fn end_profiles_at_stop(mut life: watch::Receiver<Life>) {
-    let served = life.wait_for(|life| matches!(life, Life::Serving(_))).await;
+    let served = life.wait_for(|life| matches!(life, Life::Serving(..))).await;
     let Some(service) = served.ok().and_then(|life| serving(&life)) else { return };
     // A sender that is gone means the same.
     drop(life.wait_for(|life| matches!(life, Life::Stopping(_))).await);
@@ -66,7 +66,7 @@ pub(super) async fn end_profiles_at_stop(mut life: watch::Receiver<Life>) {
 
 fn serving(life: &Life) -> Option<Arc<Service>> {
     match life {
-        Life::Serving(service) => Some(Arc::clone(service)),
+        Life::Serving(service, _) => Some(Arc::clone(service)),
         Life::Opening | Life::Entering(_) | Life::Stopping(_) => None,
     }
 }

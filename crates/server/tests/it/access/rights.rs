@@ -14,10 +14,10 @@ use vicinal_client::proto::{self as v1, Right};
 use vicinal_types::SystemClock;
 
 /// These answer a caller with the right elsewhere, but leave `docs` out.
-const LISTS: [&str; 4] = ["ListCollections", "ListAliases", "ListSnapshots", "Stats"];
+pub(super) const LISTS: [&str; 4] = ["ListCollections", "ListAliases", "ListSnapshots", "Stats"];
 
 /// The manual's table, written apart from the server's. A new RPC fails here until it is added.
-fn needed(service: &str, method: &str) -> Right {
+pub(super) fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
         ("Access", "WhoAmI" | "ChangePassword" | "RenewExport") => Right::Unspecified,
         ("Cluster", "Route") => Right::Read,
@@ -27,6 +27,7 @@ fn needed(service: &str, method: &str) -> Right {
         | (_, "Analyze" | "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => {
             Right::Read
         }
+        ("Search", "Map") => Right::Read,
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "Flush") => Right::Write,
         ("Collections" | "Snapshots" | "Store" | "Trials", _) | (_, "Stats") => Right::Manage,
         _ => panic!("say which right {service}.{method} needs"),
@@ -84,7 +85,7 @@ impl Guarded {
         answer.map(tonic::Response::into_inner).map_err(|status| status.code())
     }
 
-    async fn snapshot(&self, collection: &str) -> String {
+    pub(super) async fn snapshot(&self, collection: &str) -> String {
         let request = v1::CreateSnapshotRequest {
             collections: vec![collection.into()],
             ..Default::default()

@@ -63,7 +63,7 @@ impl Authority {
         self.trusting().certificate(certificate.pem(), key)
     }
 
-    async fn handshake(
+    pub(super) async fn handshake(
         &self,
         address: SocketAddr,
         version: &'static SupportedProtocolVersion,

@@ -1,5 +1,8 @@
 //! The rows of the demo's file that are searched for.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
 use vicinal_client::{RowId, Rows, Value, Vectors};
 use vicinal_files::Source;
 use vicinal_import::plain::{lay_out, read_all};
@@ -58,6 +61,22 @@ impl Words {
             }
         }
         copy
+    }
+
+    /// A row of the built-in file as the short paths of HTTP take it, with some of its columns.
+    pub(super) fn object(&self, row: usize, names: &[&str]) -> serde_json::Value {
+        let floats = self.rows.vector(&self.column, row).unwrap_or_default();
+        let bytes: Vec<u8> = floats.iter().flat_map(|float| float.to_le_bytes()).collect();
+        let mut object =
+            json!({ "id": self.id(row).to_string(), "vector": STANDARD.encode(bytes) });
+        for &name in names {
+            if let Some(Value::Int(number)) = self.rows.value(name, row) {
+                object[name] = number.into();
+            } else if let Some(text) = self.rows.text(name, row) {
+                object[name] = text.into();
+            }
+        }
+        object
     }
 
     /// The first row of each word found in the file. Falls back to the file's first rows if none is

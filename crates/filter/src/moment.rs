@@ -1,6 +1,6 @@
 //! Parses timestamps written as a date or as microseconds since 1970.
 
-use vicinal_filter::{DateOrder, TimestampError, parse_timestamp_in, print_timestamp};
+use crate::time::{DateOrder, TimestampError, parse_timestamp_in, print_timestamp};
 
 /// The accepted timestamp formats, for messages.
 pub const WRITTEN: &str =
@@ -24,7 +24,10 @@ pub fn from_text(text: &str) -> Option<i64> {
 
 /// Reads a date, or `timestamp(MICROSECONDS)`. Digits below a microsecond are cut off, as they are
 /// from Parquet.
-pub(crate) fn parse(text: &str, order: Option<DateOrder>) -> Result<i64, TimestampError> {
+///
+/// # Errors
+/// As [`parse_timestamp_in`].
+pub fn parse(text: &str, order: Option<DateOrder>) -> Result<i64, TimestampError> {
     let error = match parse_timestamp_in(text, order) {
         Err(error) if text.len() < 64 => error,
         outcome => return outcome,

@@ -1,0 +1,39 @@
+//! Turns credentials that were accepted into the value of a browser's cookie.
+
+use super::Auth;
+use super::credentials::{Credentials, TOKEN_COOKIE};
+use http::HeaderValue;
+use vicinal_access::{Caller, Refusal, Secret, cookie_of};
+use vicinal_types::{Error, Result};
+
+/// Browsers drop a cookie of more than 4,096 bytes with its name.
+const TOKEN_BYTES_MAX: usize = 4_000;
+
+impl Auth {
+    /// Returns the cookie of a caller who was admitted by this header `authorization`. There is none
+    /// on an open server, and none for a cookie: it would never end.
+    ///
+    /// # Errors
+    /// `Unauthenticated` for the old secret of a rotated key, `Invalid` for a very long token.
+    pub fn cookie(&self, caller: &Caller, header: &HeaderValue) -> Result<Option<Secret>> {
+        match (Credentials::parse(header), caller) {
+            (Some(Credentials::Key(text)), Caller::Key(key)) if !key.is_current(text) => {
+                Err(Refusal::Key("was rotated; use the new one").into())
+            }
+            (Some(Credentials::Token(text)), Caller::Token(_)) if text.len() > TOKEN_BYTES_MAX => {
+                Err(Error::invalid(format!(
+                    "the token has {} bytes, and a cookie holds {TOKEN_BYTES_MAX}; sign in with a key or a password",
+                    text.len()
+                )))
+            }
+            // No node stores a token, so the cookie holds all of it.
+            (Some(Credentials::Token(text)), Caller::Token(_)) => {
+                Ok(Some(format!("{TOKEN_COOKIE}{text}").into()))
+            }
+            (Some(Credentials::Key(_) | Credentials::Password { .. }), _) => {
+                Ok(cookie_of(caller, self.clock.unix_micros()))
+            }
+            (Some(Credentials::Cookie(_) | Credentials::Token(_)) | None, _) => Ok(None),
+        }
+    }
+}

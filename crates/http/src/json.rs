@@ -1,0 +1,272 @@
+//! Reads JSON piece by piece, so that each fault is told with its place.
+
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::de::value::MapDeserializer;
+use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, forward_to_deserialize_any};
+use serde_json::value::RawValue;
+use std::borrow::Cow;
+use std::fmt::{self, Display};
+use vicinal_types::{Error, Result, limits};
+
+/// More keys than any body or row can use.
+pub(crate) const KEYS_MAX: usize = 2 * limits::COLUMNS_MAX;
+
+/// The stages of the largest batch, each with a sparse vector and parameters. A few bytes of JSON
+/// become hundreds in memory.
+const OBJECTS_MAX: usize = 16 * limits::QUERIES_MAX;
+
+/// The keys whose values are read later, within their own limits.
+const BULKY: [&str; 4] = ["rows", "ids", "values", "texts"];
+
+/// The characters of a wrong value that a message shows.
+const SHOWN_MAX: usize = 40;
+
+/// A value that is read once its type is known.
+pub(crate) type Raw = Box<RawValue>;
+
+pub(crate) type Entries<'a> = Vec<(Cow<'a, str>, &'a RawValue)>;
+
+/// One of some names in lower case. A request may spell it in any case.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct AnyCase<T>(pub(crate) T);
+
+impl<'de, T: DeserializeOwned> Deserialize<'de> for AnyCase<T> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let name = shown(&String::deserialize(from)?).to_lowercase();
+        T::deserialize(de::value::StringDeserializer::new(name)).map(Self)
+    }
+}
+
+impl<T: JsonSchema> JsonSchema for AnyCase<T> {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> Cow<'static, str> {
+        T::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        T::json_schema(generator)
+    }
+}
+
+/// A request's object, whose keys are taken by several structs.
+pub(crate) struct Keys<'a> {
+    left: Entries<'a>,
+    known: Vec<&'static str>,
+}
+
+impl<'a> Keys<'a> {
+    /// A key whose value is `null` counts as left out.
+    pub(crate) fn of(text: &'a [u8]) -> Result<Self> {
+        let mut from = serde_json::Deserializer::from_slice(text);
+        let read = from.deserialize_map(Object(KEYS_MAX)).and_then(|all| from.end().map(|()| all));
+        let mut left = read.map_err(|error| Error::invalid(parse_error(&error)))?;
+        left.retain(|(_, value)| !is_null(value));
+        for (key, value) in left.iter().filter(|(key, _)| !BULKY.contains(&key.as_ref())) {
+            if memchr::memchr_iter(b'{', value.get().as_bytes()).nth(OBJECTS_MAX).is_some() {
+                return Err(at(key, format!("it has more than {OBJECTS_MAX} objects; send less")));
+            }
+        }
+        Ok(Self { left, known: Vec::new() })
+    }
+
+    /// Reads the keys that are fields of `T`.
+    pub(crate) fn take<T: DeserializeOwned>(&mut self) -> Result<T> {
+        let mut fields: &[&str] = &[];
+        drop(T::deserialize(FieldNames(&mut fields)));
+        self.known.extend(fields);
+        let own: Entries<'_> =
+            self.left.extract_if(.., |(key, _)| fields.contains(&key.as_ref())).collect();
+        let from = || {
+            let pairs = own.iter().map(|(key, value)| (key.as_ref(), *value));
+            MapDeserializer::<_, serde_json::Error>::new(pairs)
+        };
+        // Keeping track of the place costs time, so it is done only for a fault.
+        T::deserialize(from()).or_else(|_| serde_path_to_error::deserialize(from())).map_err(
+            |error| match described(error.path()).as_str() {
+                "" => Error::invalid(reason(error.inner())),
+                path => at(path, reason(error.inner())),
+            },
+        )
+    }
+
+    /// Refuses the keys that nobody took.
+    pub(crate) fn end(&self) -> Result<()> {
+        match self.left.first() {
+            None => Ok(()),
+            Some((key, _)) => Err(Error::invalid(unknown("key", key, &self.known))),
+        }
+    }
+}
+
+/// The sentence for a name that does not exist.
+pub(crate) fn unknown(kind: &str, name: &str, known: &[&str]) -> String {
+    let name = shown(name);
+    let likeness = |known: &str| strsim::jaro_winkler(&name.to_lowercase(), &known.to_lowercase());
+    let nearest = known.iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
+    let way_out = match nearest {
+        None => "none is taken here".to_owned(),
+        Some(nearest) if likeness(nearest) > 0.85 => format!("did you mean `{nearest}`?"),
+        Some(_) => format!("there are `{}`", known.join("`, `")),
+    };
+    format!("there is no {kind} {name:?}; {way_out}")
+}
+
+/// A fault with its place.
+pub(crate) fn at(place: impl Display, reason: impl Display) -> Error {
+    Error::invalid(format!("{place}: {reason}"))
+}
+
+/// The start of a text, for a message.
+pub(crate) fn shown(text: &str) -> String {
+    match text.char_indices().nth(SHOWN_MAX) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+pub(crate) fn is_null(value: &RawValue) -> bool {
+    value.get() == "null"
+}
+
+/// Reads a value of a known type.
+pub(crate) fn read<'a, T: Deserialize<'a>>(value: &'a RawValue) -> Result<T, String> {
+    T::deserialize(value).map_err(|error| reason(&error))
+}
+
+/// The items of an array, of which there may be `max`.
+pub(crate) fn items(value: &RawValue, max: usize) -> Result<Vec<&RawValue>, String> {
+    value.deserialize_seq(Array(max)).map_err(|error| reason(&error))
+}
+
+/// The entries of an object, of which there may be `max`.
+pub(crate) fn entries(value: &RawValue, max: usize) -> Result<Entries<'_>, String> {
+    value.deserialize_map(Object(max)).map_err(|error| reason(&error))
+}
+
+/// A fault of a whole body, with its line and column.
+pub(crate) fn parse_error(error: &serde_json::Error) -> String {
+    let (line, column, reason) = (error.line(), error.column(), reason(error));
+    if reason == "recursion limit exceeded" {
+        return format!(
+            "the JSON is nested more than 128 levels deep at line {line}, column {column}"
+        );
+    }
+    let kind = if error.is_data() { "" } else { "the body is no JSON: " };
+    format!("{kind}{reason} at line {line}, column {column}")
+}
+
+/// A path like `a.b[2]`, without the middle of a long one.
+pub(crate) fn described(path: &serde_path_to_error::Path) -> String {
+    let text = path.to_string();
+    let text = text.trim_end_matches(['.', '?']);
+    if text.len() <= 4 * SHOWN_MAX {
+        return text.to_owned();
+    }
+    let end = text.ceil_char_boundary(text.len() - 2 * SHOWN_MAX);
+    format!("{}…{}", &text[..text.floor_char_boundary(2 * SHOWN_MAX)], &text[end..])
+}
+
+/// A fault without its line and column, which count from the start of a piece.
+fn reason(error: &serde_json::Error) -> String {
+    let text = error.to_string();
+    let place = format!(" at line {} column {}", error.line(), error.column());
+    let text = text.strip_suffix(&place).unwrap_or(&text);
+    match text.char_indices().nth(10 * SHOWN_MAX) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+struct Array(usize);
+
+impl<'a> Visitor<'a> for Array {
+    type Value = Vec<&'a RawValue>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an array")
+    }
+
+    fn visit_seq<A: SeqAccess<'a>>(self, mut from: A) -> Result<Self::Value, A::Error> {
+        let (mut items, max) = (Vec::new(), self.0);
+        while let Some(item) = from.next_element()? {
+            if items.len() == max {
+                return Err(de::Error::custom(format!("it has more than {max} items, the limit")));
+            }
+            items.push(item);
+        }
+        Ok(items)
+    }
+}
+
+struct Object(usize);
+
+/// A key that is borrowed unless it has escapes.
+#[derive(Deserialize)]
+struct Key<'a>(#[serde(borrow)] Cow<'a, str>);
+
+impl<'a> Visitor<'a> for Object {
+    type Value = Entries<'a>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'a>>(self, mut from: A) -> Result<Self::Value, A::Error> {
+        let (mut entries, max) = (Vec::new(), self.0);
+        while let Some((Key(key), value)) = from.next_entry()? {
+            if entries.len() == max {
+                return Err(de::Error::custom(format!("it has more than {max} keys, the limit")));
+            }
+            entries.push((key, value));
+        }
+        Ok(entries)
+    }
+}
+
+/// Learns the fields of a struct from the way it asks to be read.
+struct FieldNames<'a>(&'a mut &'static [&'static str]);
+
+impl<'de> Deserializer<'de> for FieldNames<'_> {
+    type Error = Asked;
+
+    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Asked> {
+        unreachable!("only structs take keys")
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        fields: &'static [&'static str],
+        _: V,
+    ) -> Result<V::Value, Asked> {
+        *self.0 = fields;
+        Err(Asked)
+    }
+
+    forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit
+        unit_struct newtype_struct seq tuple tuple_struct map enum identifier ignored_any
+    }
+}
+
+/// Ends the reading once the fields are known.
+#[derive(Debug)]
+struct Asked;
+
+impl Display for Asked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the fields are known")
+    }
+}
+
+impl std::error::Error for Asked {}
+
+impl de::Error for Asked {
+    fn custom<T: Display>(_: T) -> Self {
+        Self
+    }
+}

@@ -1,0 +1,285 @@
+//! The table of the tools. Each is a short path with fewer keys, and with small answers.
+
+use super::describing::describe;
+use super::fitting::{Fit, fitted, shortened};
+use super::inside::Inside;
+use crate::json::{KEYS_MAX, entries, is_null, items, read, unknown};
+use crate::openapi::{body_schema, request_schemas};
+use crate::reply::to_json;
+use crate::short::{Route, Target};
+use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+
+/// The rows of an answer that asks for no number.
+const ROWS: u32 = 10;
+
+/// More rows would hardly fit into an answer.
+const ROWS_MAX: u32 = 100;
+
+const FILTERS: &str = "A filter reads like SQL: `price < 10 and category in ['a', 'b']`, `title like '%rain%'`, \
+`contains(tags, 'new')`, `created > now() - interval '7 days'`.";
+
+pub(super) struct Tool {
+    pub(super) name: &'static str,
+    about: &'static str,
+    work: Work,
+    /// The keys of the route that it takes.
+    keys: &'static [&'static str],
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Work {
+    List,
+    Describe,
+    Doctor,
+    /// The route of the tool's name.
+    Read,
+    Write,
+}
+
+type Arguments = BTreeMap<String, Box<RawValue>>;
+
+const SEARCH: &[&str] = &[
+    "text",
+    "id",
+    "k",
+    "columns",
+    "filter",
+    "parameters",
+    "all_words",
+    "syntax",
+    "vector_column",
+    "text_index",
+    "offset",
+    "group_by",
+    "group_size",
+    "min_recall",
+    "exact",
+];
+
+const TOOLS: [Tool; 11] = [
+    Tool {
+        name: "list_collections",
+        about: "Lists the collections that you may read, with their numbers of rows.",
+        work: Work::List,
+        keys: &[],
+    },
+    Tool {
+        name: "describe_collection",
+        about: "Shows a collection's columns, their common values, how it can be searched, and an example filter.",
+        work: Work::Describe,
+        keys: &[],
+    },
+    Tool {
+        name: "search",
+        about: "Finds the rows that best match words (`text`), that are most like a row (`id`), or both.",
+        work: Work::Read,
+        keys: SEARCH,
+    },
+    Tool {
+        name: "get",
+        about: "Reads rows by their ids.",
+        work: Work::Read,
+        keys: &["ids", "columns"],
+    },
+    Tool {
+        name: "scroll",
+        about: "Lists the rows that pass a filter, page by page, sorted if you like.",
+        work: Work::Read,
+        keys: &["filter", "parameters", "columns", "limit", "cursor", "order_by", "descending"],
+    },
+    Tool {
+        name: "count",
+        about: "Counts the rows that pass a filter.",
+        work: Work::Read,
+        keys: &["filter", "parameters"],
+    },
+    Tool {
+        name: "aggregate",
+        about: "Groups rows, and computes counts, minimums, maximums, sums and means.",
+        work: Work::Read,
+        keys: &["figures", "group_by", "filter", "parameters", "order", "limit"],
+    },
+    Tool {
+        name: "explain",
+        about: "Shows how a search is run. With `why`, it says why a row is found or not.",
+        work: Work::Read,
+        keys: &[
+            "text",
+            "id",
+            "k",
+            "filter",
+            "parameters",
+            "all_words",
+            "syntax",
+            "vector_column",
+            "text_index",
+            "analyze",
+            "why",
+        ],
+    },
+    Tool {
+        name: "doctor",
+        about: "Says what is wrong or slow in the server, and what to do. It needs an admin's key.",
+        work: Work::Doctor,
+        keys: &[],
+    },
+    Tool {
+        name: "upsert",
+        about: "Adds rows, or replaces the whole rows of the same ids. A row needs a value in each column that is not nullable and has no default.",
+        work: Work::Write,
+        keys: &["rows"],
+    },
+    Tool { name: "delete", about: "Deletes rows by their ids.", work: Work::Write, keys: &["ids"] },
+];
+
+impl Tool {
+    pub(super) fn all(has_writes: bool) -> impl Iterator<Item = &'static Self> {
+        TOOLS.iter().filter(move |tool| has_writes || tool.work != Work::Write)
+    }
+
+    /// The keys that name where it works.
+    fn places(&self) -> &'static [&'static str] {
+        match self.work {
+            Work::Doctor => &[],
+            Work::List => &["database"],
+            Work::Describe | Work::Read | Work::Write => &["collection", "database"],
+        }
+    }
+
+    /// Its entry in `tools/list`.
+    pub(super) fn described(&self) -> Value {
+        let mut properties = Map::new();
+        for &place in self.places() {
+            let about = if place == "database" {
+                "Default: `default`."
+            } else {
+                "A name from list_collections."
+            };
+            properties.insert(place.to_owned(), json!({ "type": "string", "description": about }));
+        }
+        if !self.keys.is_empty() {
+            let mut body = body_schema(Route::named(self.name), &mut request_schemas("/$defs"));
+            let schema =
+                |key: &&str| ((*key).to_owned(), for_agents(key, body["properties"][key].take()));
+            properties.extend(self.keys.iter().map(schema));
+        }
+        let required =
+            ["collection", "ids", "rows"].into_iter().filter(|key| properties.contains_key(*key));
+        let (required, writes) = (Value::from_iter(required), self.work == Work::Write);
+        json!({
+            "name": self.name,
+            "description": self.about,
+            "inputSchema": { "type": "object", "properties": properties, "required": required, "additionalProperties": false },
+            "annotations": { "readOnlyHint": !writes, "destructiveHint": writes, "idempotentHint": true, "openWorldHint": false },
+        })
+    }
+
+    /// The text of the answer, or the sentence of the failure.
+    pub(super) async fn call(
+        &self,
+        given: Option<&RawValue>,
+        inside: &Inside,
+    ) -> Result<String, String> {
+        let (target, mut arguments) = self.arguments(given)?;
+        let text = match self.work {
+            Work::List => inside.ask("list", &target, Vec::new()).await?,
+            Work::Doctor => inside.call("Admin.Findings").await?,
+            Work::Describe => return fitted(Fit::whole(describe(inside, &target).await?)),
+            Work::Read | Work::Write => inside.ask(self.name, &target, to_json(&arguments)).await?,
+        };
+        let mut fit = shortened(&text)?;
+        // A page must end where its cursor goes on, so a long one is asked for again.
+        while self.name == "scroll" && !fit.is_small() && fit.row_count() > 1 {
+            let limit = fit.row_count() / 2;
+            arguments.insert("limit".to_owned(), raw(&limit));
+            fit = shortened(&inside.ask(self.name, &target, to_json(&arguments)).await?)?;
+            fit.note(format!("only {limit} rows fit into an answer; `next` goes on after them"));
+        }
+        fitted(fit)
+    }
+
+    fn arguments(&self, given: Option<&RawValue>) -> Result<(Target, Arguments), String> {
+        let given = given.map(|all| entries(all, KEYS_MAX)).transpose()?.unwrap_or_default();
+        let (mut target, mut arguments) = (Target::default(), Arguments::new());
+        let known = [self.places(), self.keys].concat();
+        for (key, value) in given.into_iter().filter(|(_, value)| !is_null(value)) {
+            let placed = |reason| format!("{key}: {reason}");
+            match key.as_ref() {
+                other if !known.contains(&other) => return Err(unknown("argument", other, &known)),
+                "collection" => target.collection = read(value).map_err(placed)?,
+                "database" => target.database = read(value).map_err(placed)?,
+                "k" | "limit" | "group_size"
+                    if !(1..=ROWS_MAX).contains(&read(value).map_err(placed)?) =>
+                {
+                    return Err(placed(format!("give 1 to {ROWS_MAX}")));
+                }
+                other => {
+                    if other == "ids" {
+                        items(value, ROWS_MAX as usize).map_err(placed)?;
+                    }
+                    arguments.insert(other.to_owned(), value.to_owned());
+                }
+            }
+        }
+        if known.contains(&"collection") && target.collection.is_empty() {
+            return Err("`collection` is missing; list_collections names them".to_owned());
+        }
+        if known.contains(&"text")
+            && !arguments.contains_key("text")
+            && !arguments.contains_key("id")
+        {
+            return Err("give words as `text`, a row as `id`, or both".to_owned());
+        }
+        for (key, default) in [("limit", raw(&ROWS)), ("columns", raw(&["*"]))] {
+            if known.contains(&key) {
+                arguments.entry(key.to_owned()).or_insert(default);
+            }
+        }
+        Ok((target, arguments))
+    }
+}
+
+fn raw(value: &impl serde::Serialize) -> Box<RawValue> {
+    to_raw_value(value).expect("numbers and texts")
+}
+
+/// The schema of a key without what does not hold here, and without what some models' APIs refuse.
+fn for_agents(key: &str, mut schema: Value) -> Value {
+    let described = |mut schema: Value, about: &str| {
+        schema["description"] = about.into();
+        schema
+    };
+    let count = json!({ "type": "integer", "minimum": 1, "maximum": ROWS_MAX });
+    match key {
+        "k" | "limit" => described(count, &format!("How many to return. Default: {ROWS}.")),
+        "filter" => described(json!({ "type": "string" }), FILTERS),
+        "text" => {
+            described(json!({ "type": "string" }), "Words to rank by. Plain words work best.")
+        }
+        "parameters" => {
+            described(json!({ "type": "object" }), "The values of `{names}` in the filter.")
+        }
+        "rows" => described(
+            json!({ "type": "array", "items": { "type": "object" } }),
+            "Objects with `id` and the columns.",
+        ),
+        "columns" => {
+            let names = json!({ "type": "array", "items": { "type": "string" } });
+            described(names, "The columns to return. Default: all but the vectors.")
+        }
+        _ => {
+            if let Some(Value::Array(kinds)) = schema.get_mut("type") {
+                kinds.retain(|kind| kind != "null");
+                if let [only] = &kinds[..] {
+                    schema["type"] = only.clone();
+                }
+            }
+            if let Some(keys) = schema.as_object_mut() {
+                keys.retain(|key, _| key != "format" && key != "default");
+            }
+            schema
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The messages of gRPC as JSON, by their descriptors.
+
+use crate::json::{described, parse_error};
+use prost::Message;
+use prost_reflect::{
+    DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions, Value,
+};
+use serde::{Serialize, Serializer};
+use std::sync::LazyLock;
+use vicinal_gate::Rpc;
+use vicinal_types::{Error, Result};
+
+pub(crate) static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
+    DescriptorPool::decode(vicinal_api::DESCRIPTORS).expect("the build has checked the descriptors")
+});
+
+/// A message in the spelling of the short paths: fields as the API names them, and integers as
+/// numbers. It is for counts, sizes and times, which stay below 2^53.
+pub(crate) struct Plain(DynamicMessage);
+
+impl Plain {
+    /// `name` is the message's name without its package.
+    pub(crate) fn of(name: &str, message: &impl Message) -> Self {
+        let mut dynamic = DynamicMessage::new(descriptor(name));
+        dynamic.transcode_from(message).expect("the name is that of the message");
+        Self(dynamic)
+    }
+}
+
+/// Declares types that stand only for the schemas of [`Plain`] messages.
+macro_rules! plain_schemas {
+    ($($kind:ident = $message:literal;)+) => {$(
+        pub(super) struct $kind;
+
+        impl schemars::JsonSchema for $kind {
+            fn inline_schema() -> bool {
+                true
+            }
+
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                $message.into()
+            }
+
+            fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                $crate::messages::plain_schema($message)
+            }
+        }
+    )+};
+}
+
+pub(crate) use plain_schemas;
+
+/// Refers to the schema of a [`Plain`] message.
+pub(crate) fn plain_schema(message: &str) -> schemars::Schema {
+    schemars::Schema::new_ref(format!("#/components/schemas/plain.{message}"))
+}
+
+impl Serialize for Plain {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let options = SerializeOptions::new().skip_default_fields(false);
+        let options = options.use_proto_field_name(true).stringify_64_bit_integers(false);
+        self.0.serialize_with_options(to, &options)
+    }
+}
+
+pub(crate) fn descriptor(name: &str) -> MessageDescriptor {
+    POOL.get_message_by_name(&format!("vicinal.v1.{name}")).expect("a message of the API")
+}
+
+pub(crate) fn method(rpc: Rpc) -> MethodDescriptor {
+    let (service, name) = rpc.name().split_once('.').expect("an RPC of ours");
+    let service = POOL.get_service_by_name(&format!("vicinal.v1.{service}"));
+    let method = service.and_then(|service| service.methods().find(|of| of.name() == name));
+    method.expect("a test holds the gate's table against the descriptors")
+}
+
+/// Encodes a request that came as JSON. A write that names no request id gets this one.
+pub(crate) fn encode(kind: MessageDescriptor, text: &[u8], request_id: &[u8]) -> Result<Vec<u8>> {
+    let mut track = serde_path_to_error::Track::new();
+    let mut from = serde_json::Deserializer::from_slice(text);
+    let tracked = serde_path_to_error::Deserializer::new(&mut from, &mut track);
+    let mut message = DynamicMessage::deserialize(kind, tracked).map_err(|error| {
+        let (path, error) = (described(&track.path()), parse_error(&error));
+        Error::invalid(if path.is_empty() { error } else { format!("{path}: {error}") })
+    })?;
+    from.end().map_err(|error| Error::invalid(parse_error(&error)))?;
+    if !request_id.is_empty()
+        && let Some(Value::Message(options)) = message.get_field_by_name_mut("options")
+        && let Some(Value::Bytes(own)) = options.get_field_by_name_mut("request_id")
+        && own.is_empty()
+    {
+        *own = request_id.to_vec().into();
+    }
+    Ok(message.encode_to_vec())
+}
+
+/// An encoded answer as a line of protobuf's JSON.
+pub(crate) fn decode(kind: MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>> {
+    let broken = || Error::internal("an answer has no form in JSON; report this request");
+    let message = DynamicMessage::decode(kind, encoded).map_err(|of| broken().caused_by(of))?;
+    let mut to = serde_json::Serializer::new(Vec::with_capacity(2 * encoded.len() + 128));
+    let options = SerializeOptions::new().skip_default_fields(false);
+    message.serialize_with_options(&mut to, &options).map_err(|of| broken().caused_by(of))?;
+    let mut text = to.into_inner();
+    text.push(b'\n');
+    Ok(text)
+}

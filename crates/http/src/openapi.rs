@@ -1,0 +1,189 @@
+//! The description of all paths in OpenAPI 3.1.
+
+mod protos;
+
+use crate::failure::Failure;
+use crate::messages::method;
+use crate::session;
+use crate::short::{ROUTES, Route};
+use bytes::Bytes;
+use protos::{Protos, Spelling, comment};
+use schemars::SchemaGenerator;
+use schemars::generate::SchemaSettings;
+use serde_json::{Map, Value, json};
+use std::sync::LazyLock;
+use vicinal_gate::{Requirement, Rpc};
+
+const ABOUT: &str = "The short paths below /v1 take and return rows as plain objects. Each call of \
+gRPC is also a path below /vicinal.v1., with its messages in the JSON of protobuf. Any node takes \
+any request. `x-rpc` names the call whose right a path needs.";
+
+/// The text of `/openapi.json`.
+pub(crate) fn text() -> Bytes {
+    static TEXT: LazyLock<Bytes> = LazyLock::new(|| {
+        let mut document = document();
+        document.sort_all_objects();
+        format!("{document:#}\n").into()
+    });
+    TEXT.clone()
+}
+
+/// A maker of the schemas of requests, whose named ones stand at that path.
+pub(crate) fn request_schemas(path: &'static str) -> SchemaGenerator {
+    settings(path).for_deserialize().into_generator()
+}
+
+fn settings(path: &'static str) -> SchemaSettings {
+    SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = path.into())
+}
+
+/// The schema of a route's body, with the keys of all its parts.
+pub(crate) fn body_schema(route: &Route, generator: &mut SchemaGenerator) -> Value {
+    let (mut properties, mut required) = (Map::new(), Vec::new());
+    for part in route.parts {
+        let mut part = part(generator);
+        if let Some(Value::Object(own)) = part.remove("properties") {
+            properties.extend(own);
+        }
+        if let Some(Value::Array(own)) = part.remove("required") {
+            required.extend(own);
+        }
+    }
+    json!({ "type": "object", "properties": properties, "required": required, "additionalProperties": false })
+}
+
+fn document() -> Value {
+    let mut requests = request_schemas("/components/schemas");
+    let mut answers = settings("/components/schemas").for_serialize().into_generator();
+    let (mut protos, mut paths) = (Protos::default(), json!({}));
+    for route in ROUTES {
+        let (body, answer) = (body_schema(route, &mut requests), (route.answer)(&mut answers));
+        paths[route.path()][route.method.to_lowercase()] = short_path(route, body, answer.into());
+    }
+    for rpc in Rpc::all().filter(|rpc| rpc.is_ours()) {
+        let path = format!("/vicinal.v1.{}", rpc.name().replace('.', "/"));
+        paths[path]["post"] = call(rpc, &mut protos);
+    }
+    paths[session::PATH] = sessions(&mut protos);
+    let error = answers.subschema_for::<Failure>();
+    let mut schemas = requests.take_definitions(true);
+    schemas.extend(answers.take_definitions(true));
+    protos.add_plain_ones_of(&paths);
+    protos.add_plain_ones_of(&Value::Object(schemas.clone()));
+    schemas.extend(protos.schemas);
+    json!({
+        "openapi": "3.1.0",
+        "info": { "title": "Vicinal", "version": "1", "description": ABOUT },
+        "security": [{ "key": [] }, { "password": [] }, { "cookie": [] }, {}],
+        "paths": paths,
+        "components": {
+            "schemas": schemas,
+            "parameters": parameters(),
+            "responses": { "Error": response("Why the request failed.", false, error.into()) },
+            "securitySchemes": {
+                "key": { "type": "http", "scheme": "bearer", "description": "An API key or a token." },
+                "password": { "type": "http", "scheme": "basic" },
+                "cookie": { "type": "apiKey", "in": "cookie", "name": session::NAME },
+            },
+        },
+    })
+}
+
+fn short_path(route: &Route, body: Value, answer: Value) -> Value {
+    let rpc = route.rpc();
+    let mut operation = operation(route.name, "Short paths", route.about, rpc, answer);
+    let names = [
+        ("collection", route.names_collection()),
+        ("database", true),
+        ("dry_run", route.applies()),
+        ("drop_columns", route.applies()),
+        ("retry_key", takes_request_id(rpc)),
+    ];
+    let taken = names.into_iter().filter(|(_, is_taken)| *is_taken);
+    operation["parameters"] = taken.map(|(name, _)| parameter(name)).collect();
+    if matches!(route.method, "POST" | "PUT") {
+        operation["requestBody"] = request_body(body);
+    }
+    operation
+}
+
+fn call(rpc: Rpc, protos: &mut Protos) -> Value {
+    let method = method(rpc);
+    let (service, about) = (method.parent_service(), comment(&method.parent_file(), method.path()));
+    let answer = protos.message(&method.output(), Spelling::Wire);
+    let mut operation = operation(rpc.name(), service.name(), &about, rpc, answer);
+    operation["requestBody"] = request_body(protos.message(&method.input(), Spelling::Wire));
+    if takes_request_id(rpc) {
+        operation["parameters"] = json!([parameter("retry_key")]);
+    }
+    operation
+}
+
+fn sessions(protos: &mut Protos) -> Value {
+    let rpc = Rpc::named("Access.WhoAmI").expect("an RPC of the gate's table");
+    let caller = protos.message(&method(rpc).output(), Spelling::Wire);
+    let made = |name, about| operation(name, "Sessions", about, rpc, caller.clone());
+    let ended = response("The browser forgets the cookie.", false, json!({ "type": "object" }));
+    json!({
+        "get": made("session", "Says who calls."),
+        "post": made("sign_in", "Trades a password, key or token for a cookie of 12 hours."),
+        "delete": {
+            "operationId": "sign_out",
+            "tags": ["Sessions"],
+            "description": "Ends the session of a browser. It needs no credentials.",
+            "responses": { "200": ended, "default": { "$ref": "#/components/responses/Error" } },
+        },
+    })
+}
+
+fn operation(name: &str, group: &str, about: &str, rpc: Rpc, answer: Value) -> Value {
+    let right = match rpc.requirement() {
+        Requirement::Nothing | Requirement::SignIn => "It needs no right.".to_owned(),
+        Requirement::OnObject(right) => format!("It needs the right `{right}`."),
+        Requirement::OnEverything(right) => format!("It needs the right `{right}` on everything."),
+    };
+    let said =
+        if rpc.is_stream() { "JSON Lines. The schema is that of a line." } else { "The answer." };
+    json!({
+        "operationId": name,
+        "tags": [group],
+        "description": format!("{about} {right}").trim_start(),
+        "x-rpc": rpc.name(),
+        "responses": {
+            "200": response(said, rpc.is_stream(), answer),
+            "default": { "$ref": "#/components/responses/Error" },
+        },
+    })
+}
+
+fn takes_request_id(rpc: Rpc) -> bool {
+    let options = method(rpc).input().get_field_by_name("options").map(|field| field.kind());
+    options.is_some_and(|kind| kind.as_message().is_some_and(|of| of.name() == "WriteOptions"))
+}
+
+fn request_body(schema: Value) -> Value {
+    json!({ "content": { "application/json": { "schema": schema } } })
+}
+
+fn response(about: &str, is_stream: bool, schema: Value) -> Value {
+    let kind = if is_stream { "application/x-ndjson" } else { "application/json" };
+    json!({ "description": about, "content": { kind: { "schema": schema } } })
+}
+
+fn parameter(name: &str) -> Value {
+    json!({ "$ref": format!("#/components/parameters/{name}") })
+}
+
+fn parameters() -> Value {
+    let made = |name: &str, place: &str, kind: &str, about: &str| {
+        let (required, schema) = (place == "path", json!({ "type": kind }));
+        json!({ "name": name, "in": place, "required": required, "schema": schema, "description": about })
+    };
+    json!({
+        "collection": made("collection", "path", "string", "A name or an alias."),
+        "database": made("database", "query", "string", "Default: `default`."),
+        "dry_run": made("dry_run", "query", "boolean", "Only report the changes."),
+        "drop_columns": made("drop_columns", "query", "boolean", "Drop the columns that the declaration lacks."),
+        "retry_key": made("Idempotency-Key", "header", "string", "A write that is sent again with its key is applied once."),
+    })
+}

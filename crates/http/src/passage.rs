@@ -1,0 +1,286 @@
+//! A request's way through the gate: its body is read only after its caller was admitted.
+
+use crate::failure::{Failure, failed};
+use crate::handlers::Handlers;
+use crate::reply::{self, Body, Reply, Response, Work, aside};
+use bytes::{Bytes, BytesMut};
+use http::header::CONTENT_TYPE;
+use http::{HeaderMap, HeaderValue, Request, StatusCode};
+use http_body::{Body as _, Frame};
+use http_body_util::{BodyExt as _, BodyStream, StreamBody};
+use sha2::{Digest as _, Sha256};
+use std::sync::Arc;
+use tokio_stream::StreamExt as _;
+use tonic::{Code, Status};
+use vicinal_gate::{Call, Gate, Metered, Rpc};
+use vicinal_service::Answers;
+use vicinal_transport::Remote;
+use vicinal_transport::status::status;
+use vicinal_types::{Error, RequestId, Result};
+
+/// The memory that a value takes in a message that is built from descriptors.
+const VALUE_BYTES: usize = 64;
+
+/// Such a message then takes at most 256 MiB.
+const VALUES_MAX: usize = 4 * 1_024 * 1_024;
+
+/// Reads a request's body, and returns the work that answers it.
+pub(crate) type Begin = Box<dyn FnOnce(Call, Bytes) -> Result<Work> + Send>;
+
+/// What a request asks for.
+pub(crate) struct Errand {
+    pub(crate) rpc: Rpc,
+    /// Whether each value of the body takes [`VALUE_BYTES`] while `begin` runs.
+    pub(crate) is_dynamic: bool,
+    pub(crate) begin: Begin,
+}
+
+impl Errand {
+    /// One that any caller with valid credentials may ask for.
+    pub(crate) fn signed_in(
+        begin: impl FnOnce(Call, Bytes) -> Result<Work> + Send + 'static,
+    ) -> Self {
+        let rpc = Rpc::named("Access.WhoAmI").expect("an RPC of the gate's table");
+        Self { rpc, is_dynamic: false, begin: Box::new(begin) }
+    }
+}
+
+/// The header `Idempotency-Key`, if a request has it.
+pub(crate) struct RetryKey(Option<HeaderValue>);
+
+impl RetryKey {
+    pub(crate) fn of(headers: &HeaderMap) -> Result<Self> {
+        let key = headers.get("idempotency-key").cloned();
+        if key.as_ref().is_some_and(HeaderValue::is_empty) {
+            return Err(Error::invalid(
+                "the header Idempotency-Key is empty; give a new text for each write",
+            ));
+        }
+        Ok(Self(key))
+    }
+
+    /// The id of a write. People choose keys like `1`, so each caller, RPC and object has its own.
+    pub(crate) fn request_id(&self, call: &Call, object: &[&str]) -> Vec<u8> {
+        let Some(key) = &self.0 else { return Vec::new() };
+        let caller = call.principal().caller().to_string();
+        let names =
+            [caller.as_str(), call.record().rpc.name()].into_iter().chain(object.iter().copied());
+        let hash =
+            names.fold(Sha256::new(), |hash, name| hash.chain_update(name).chain_update([0]));
+        hash.chain_update(key).finalize()[..size_of::<RequestId>()].to_vec()
+    }
+}
+
+/// The gate, the handlers behind it, and the limit of one body.
+pub(crate) struct Passage {
+    pub(crate) gate: Arc<Gate>,
+    pub(crate) handlers: Arc<Handlers>,
+    pub(crate) message_bytes: usize,
+}
+
+/// A failure, with its HTTP status where the code does not tell it.
+struct Refusal(Status, Option<StatusCode>);
+
+impl From<Status> for Refusal {
+    fn from(status: Status) -> Self {
+        Self(status, None)
+    }
+}
+
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Self {
+        status(&error).into()
+    }
+}
+
+impl Passage {
+    /// The errand of an RPC whose message comes as JSON.
+    pub(crate) fn call(&self, rpc: Rpc, headers: &HeaderMap) -> Result<Errand> {
+        let (handlers, key) = (Arc::clone(&self.handlers), RetryKey::of(headers)?);
+        let begin = move |call: Call, text: Bytes| {
+            let request_id = key.request_id(&call, &[]);
+            handlers.begin(call, &text, &request_id)
+        };
+        Ok(Errand { rpc, is_dynamic: true, begin: Box::new(begin) })
+    }
+
+    pub(crate) async fn pass(
+        &self,
+        errand: Errand,
+        request: Request<Body>,
+        remote: Arc<Remote>,
+    ) -> Response {
+        let (rpc, bytes_max) = (errand.rpc, self.message_bytes);
+        let held = self.gate.answer(rpc, request, remote, move |request| {
+            Box::pin(async move {
+                Ok(serve(errand, request, bytes_max).await.unwrap_or_else(
+                    |Refusal(status, code)| {
+                        let mut response = status.into_http();
+                        response.extensions_mut().insert(code);
+                        response
+                    },
+                ))
+            })
+        });
+        let (mut parts, body) = held.await.into_parts();
+        let Some(status) = parts.extensions.remove::<Status>() else {
+            if !rpc.is_stream() {
+                return Response::from_parts(parts, Body::new(body));
+            }
+            let data =
+                |frame: &Result<Frame<Bytes>, _>| !frame.as_ref().is_ok_and(Frame::is_trailers);
+            let lines = StreamBody::new(BodyStream::new(body).filter(data));
+            return Response::from_parts(parts, Body::new(lines));
+        };
+        let mut response = failed(&status);
+        if let Some(Some(code)) = parts.extensions.remove::<Option<StatusCode>>() {
+            *response.status_mut() = code;
+        }
+        let is_kept =
+            |name: &http::HeaderName| name != CONTENT_TYPE && !name.as_str().starts_with("grpc-");
+        for (name, value) in parts.headers.iter().filter(|(name, _)| is_kept(name)) {
+            response.headers_mut().insert(name, value.clone());
+        }
+        response
+    }
+}
+
+async fn serve(
+    errand: Errand,
+    request: Request<Metered<Body>>,
+    bytes_max: usize,
+) -> Result<Response, Refusal> {
+    let (mut parts, mut body) = request.into_parts();
+    let text = as_utf8(collect(&mut body, bytes_max).await?)?;
+    let call = Call::take(&mut parts.extensions)?;
+    let work = aside(text.len(), || {
+        let extra_bytes = if errand.is_dynamic { value_count(&text)? * VALUE_BYTES } else { 0 };
+        body.charge(extra_bytes)?;
+        let work = (errand.begin)(call, text);
+        body.refund(extra_bytes);
+        Ok::<_, Refusal>(work?)
+    })?;
+    Ok(match work.await? {
+        Reply::Json { text, has_vectors } => {
+            let compresses = !has_vectors && reply::accepts_gzip(&parts.headers);
+            reply::compressed("application/json", text, compresses)
+        }
+        Reply::Whole(response) => response,
+        Reply::Lines(lines) => reply::typed("application/x-ndjson", lines_body(lines)),
+    })
+}
+
+async fn collect(body: &mut Metered<Body>, bytes_max: usize) -> Result<Bytes, Refusal> {
+    let too_long = || {
+        let text = format!(
+            "the body is longer than {bytes_max} bytes, the limit of limits.message_bytes; send less at once"
+        );
+        Refusal(Status::resource_exhausted(text), Some(StatusCode::PAYLOAD_TOO_LARGE))
+    };
+    if body.size_hint().lower() > bytes_max as u64 {
+        return Err(too_long());
+    }
+    let mut text = BytesMut::new();
+    while let Some(frame) = body.frame().await {
+        let frame = frame.map_err(broken_off)?;
+        let Ok(data) = frame.into_data() else { continue };
+        if text.len() + data.len() > bytes_max {
+            return Err(too_long());
+        }
+        text.extend_from_slice(&data);
+    }
+    Ok(text.freeze())
+}
+
+fn broken_off(status: Status) -> Refusal {
+    if status.code() == Code::DeadlineExceeded {
+        Refusal(status, Some(StatusCode::REQUEST_TIMEOUT))
+    } else if status.code() == Code::ResourceExhausted {
+        status.into()
+    } else {
+        Status::invalid_argument("the body broke off, or its chunks are wrong").into()
+    }
+}
+
+/// The body without a byte order mark. An empty one stands for an empty object.
+fn as_utf8(text: Bytes) -> Result<Bytes> {
+    match text.trim_ascii_start() {
+        [] => Ok(Bytes::from_static(b"{}")),
+        [0xef, 0xbb, 0xbf, rest @ ..] => Ok(text.slice_ref(rest)),
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, b'{', ..] | [b'{', 0, ..] => {
+            Err(Error::invalid("the body is UTF-16; send it as UTF-8"))
+        }
+        _ => Ok(text),
+    }
+}
+
+/// Counts the values of a JSON text without building them.
+fn value_count(text: &[u8]) -> Result<usize> {
+    let (mut count, mut at) = (0, 0);
+    while let Some(found) = memchr::memchr3(b',', b'{', b'"', &text[at..]) {
+        at += found + 1;
+        if text[at - 1] != b'"' {
+            count += 1;
+            continue;
+        }
+        while let Some(found) = memchr::memchr2(b'"', b'\\', &text[at..]) {
+            let is_end = text[at + found] == b'"';
+            at = text.len().min(at + found + if is_end { 1 } else { 2 });
+            if is_end {
+                break;
+            }
+        }
+    }
+    if count > VALUES_MAX {
+        return Err(Error::invalid(format!(
+            "the body has {count} values, more than the limit of {VALUES_MAX}; send vectors as `packed`, or less at once"
+        )));
+    }
+    Ok(count)
+}
+
+/// A failure becomes the last line. The trailers tell the gate how the stream has ended.
+fn lines_body(lines: Answers<Vec<u8>>) -> Body {
+    let (span, mut ended) = (tracing::Span::current(), None::<Code>);
+    let ends = tokio_stream::iter([None, None]);
+    let frames = lines.map(Some).chain(ends).map_while(move |line| {
+        let frame = match (line, ended) {
+            (_, Some(Code::Ok)) => return None,
+            (Some(Ok(line)), None) => Frame::data(Bytes::from(line)),
+            (Some(Err(error)), None) => {
+                let status = span.in_scope(|| status(&error));
+                ended = Some(status.code());
+                let line = serde_json::json!({ "error": Failure::of(&status) });
+                Frame::data(Bytes::from(reply::to_json(&line)))
+            }
+            (None, _) | (Some(_), Some(_)) => {
+                let code = HeaderValue::from(ended.replace(Code::Ok).unwrap_or(Code::Ok) as i32);
+                Frame::trailers(HeaderMap::from_iter([(Status::GRPC_STATUS, code)]))
+            }
+        };
+        Some(Ok::<_, Status>(frame))
+    });
+    Body::new(StreamBody::new(frames))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn signs_in_texts_are_no_values() {
+        let count = |text: &str| value_count(text.as_bytes()).expect("few");
+        assert_eq!(count(r#"{"a,{": [1, 2, "\",\\", {}]}"#), 5);
+        assert_eq!(count(r#""open, \"#), 0);
+    }
+
+    #[tokio::test]
+    async fn failed_stream_ends_with_its_error_and_tells_the_gate() {
+        let lines = [Ok(b"1\n".to_vec()), Err(Error::denied("no more")), Ok(b"2\n".to_vec())];
+        let all = lines_body(Box::pin(tokio_stream::iter(lines))).collect().await.expect("frames");
+        let code = all.trailers().and_then(Status::from_header_map).map(|status| status.code());
+        assert_eq!(code, Some(Code::PermissionDenied));
+        let error = r#"{"error":{"code":"permission_denied","details":[],"message":"no more"}}"#;
+        assert_eq!(all.to_bytes(), format!("1\n{error}\n"));
+    }
+}

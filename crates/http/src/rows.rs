@@ -1,0 +1,13 @@
+//! Rows as plain objects. Messages have them as columns, with nulls as bit masks.
+
+mod reading;
+mod scalars;
+mod schemas;
+mod vectors;
+mod writing;
+
+pub(crate) use reading::{Gaps, columns_of, ids_of, row_batch, single_id};
+pub(crate) use scalars::{integer, parameters_of, scalar};
+pub(crate) use schemas::{AnyRow, AnyValue, Id, Integer, Parameter, Vector};
+pub(crate) use vectors::query_vectors;
+pub(crate) use writing::{Encoding, IdOut, Row, Table, Typed, Types, single_type, types_of};

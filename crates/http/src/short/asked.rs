@@ -1,0 +1,88 @@
+//! A request to a short path: what its address names, and how it reaches a handler.
+
+use super::Route;
+use super::options::Writing;
+use crate::handlers::Handlers;
+use crate::json::{shown, unknown};
+use crate::reply::aside;
+use percent_encoding::percent_decode_str;
+use std::sync::Arc;
+use vicinal_api::v1;
+use vicinal_gate::Call;
+use vicinal_service::{Boxed, Declared};
+use vicinal_types::{Error, Result, Schema};
+
+/// What the path and the query say.
+#[derive(Clone, Default)]
+pub(crate) struct Target {
+    /// Empty if none is named.
+    pub(crate) database: String,
+    pub(crate) collection: String,
+    pub(crate) is_dry_run: bool,
+    pub(crate) drops_columns: bool,
+}
+
+/// A request that the gate has let in.
+pub(super) struct Asked {
+    pub(super) handlers: Arc<Handlers>,
+    pub(super) call: Call,
+    pub(super) target: Target,
+    pub(super) request_id: Vec<u8>,
+    /// The limit of a message.
+    pub(super) bytes_max: usize,
+    /// The length of the body.
+    pub(super) bytes: usize,
+}
+
+impl Target {
+    pub(crate) fn of(route: &Route, name: &str, query: &str) -> Result<Self> {
+        let collection = percent_decode_str(name).decode_utf8_lossy().into_owned();
+        let mut target = Self { collection, ..Self::default() };
+        let known: &[_] =
+            if route.applies() { &["database", "dry_run", "drop_columns"] } else { &["database"] };
+        for (key, value) in form_urlencoded::parse(query.as_bytes()) {
+            let flag = || match value.to_lowercase().as_str() {
+                "" | "true" | "1" => Ok(true),
+                "false" | "0" => Ok(false),
+                _ => Err(Error::invalid(format!("?{key}: {:?} is no bool", shown(&value)))),
+            };
+            match key.as_ref() {
+                "database" => target.database = value.into_owned(),
+                "dry_run" if route.applies() => target.is_dry_run = flag()?,
+                "drop_columns" if route.applies() => target.drops_columns = flag()?,
+                _ => return Err(Error::invalid(unknown("parameter of the address", &key, known))),
+            }
+        }
+        Ok(target)
+    }
+}
+
+impl Asked {
+    /// The database and the collection, for a message.
+    pub(super) fn names(&self) -> (String, String) {
+        (self.target.database.clone(), self.target.collection.clone())
+    }
+
+    pub(super) fn send<Q: 'static, A: 'static>(&self, request: Q) -> Boxed<'static, Result<A>> {
+        self.handlers.call(&self.call, request)
+    }
+
+    /// Reads the values whose types only the collection knows.
+    pub(super) async fn read<T>(
+        &self,
+        read: impl Fn(&Schema) -> Result<T>,
+    ) -> Result<(Declared, T)> {
+        let names = (self.target.database.as_str(), self.target.collection.as_str());
+        let read = |schema: &Schema| aside(self.bytes, || read(schema));
+        self.handlers.service.read_by_schema(&self.call, names, read).await
+    }
+
+    pub(super) async fn schema(&self) -> Result<Declared> {
+        Ok(self.read(|_| Ok(())).await?.0)
+    }
+
+    pub(super) fn options(&self, writing: &Writing) -> Option<v1::WriteOptions> {
+        let request_id = self.request_id.clone();
+        Some(v1::WriteOptions { request_id, timeout_ms: writing.timeout_ms })
+    }
+}

@@ -1,0 +1,180 @@
+//! The verbs that read rows without ranking them.
+
+use super::Asked;
+use super::options::{Encoded, Extent, Filtered, Reading, cursor_of, next_of};
+use crate::json::Raw;
+use crate::reply::{Reply, aside, to_json};
+use crate::rows::{AnyRow, Encoding, Id, Row, Table, Types, ids_of, types_of};
+use prost::Message as _;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tokio_stream::StreamExt as _;
+use vicinal_api::v1;
+use vicinal_service::Answers;
+use vicinal_types::{Error, Result, Schema};
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Get {
+    /// The rows to read.
+    #[schemars(with = "Vec<Id>")]
+    ids: Raw,
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(super) struct Shown {
+    /// The columns of each row. `*`, the default, is all scalar columns, and `**` adds the vectors.
+    columns: Option<Vec<String>>,
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(super) struct Scroll {
+    /// The rows of a page. Default: 100.
+    limit: u32,
+    /// The `next` of the page before.
+    cursor: String,
+    /// A column or `id` to sort by. Default: an order that writes do not change.
+    order_by: Option<String>,
+    /// Whether the largest values come first.
+    descending: bool,
+    /// About the most bytes of a page, before it becomes JSON.
+    page_bytes: u32,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Got<'a> {
+    #[schemars(with = "Vec<AnyRow>")]
+    rows: Vec<Row<'a>>,
+    /// The type of `id` and of each column.
+    types: Types,
+    #[serde(flatten)]
+    extent: Extent,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Scrolled<'a> {
+    #[serde(flatten)]
+    got: Got<'a>,
+    /// The `cursor` of the next page, or null after the last.
+    next: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Counted {
+    count: u64,
+    #[serde(flatten)]
+    extent: Extent,
+}
+
+/// The first line has `count` and `types`, and the others have `rows`.
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+pub(super) enum Line<'a> {
+    First {
+        /// How many rows follow.
+        count: u64,
+        types: Types,
+        #[serde(flatten)]
+        extent: Extent,
+    },
+    Page {
+        #[schemars(with = "Vec<AnyRow>")]
+        rows: Vec<Row<'a>>,
+    },
+}
+
+impl Shown {
+    fn names(self) -> Vec<String> {
+        self.columns.unwrap_or_else(|| vec!["*".to_owned()])
+    }
+}
+
+pub(super) async fn get(
+    asked: Asked,
+    get: Get,
+    shown: Shown,
+    encoded: Encoded,
+    reading: Reading,
+) -> Result<Reply> {
+    let (schema, ids) = asked.read(|schema| ids_of(schema, &get.ids)).await?;
+    let ((database, collection), options) = (asked.names(), reading.options()?);
+    let request =
+        v1::GetRequest { database, collection, ids: Some(ids), columns: shown.names(), options };
+    let v1::GetResponse { rows, missing_rows, read_at } = asked.send(request).await?;
+    let extent = Extent::new(missing_rows, &read_at);
+    Ok(page(&schema, (rows, extent), encoded.get(), |got| to_json(&got)))
+}
+
+pub(super) async fn scroll(
+    asked: Asked,
+    Scroll { limit, cursor, order_by, descending, page_bytes }: Scroll,
+    shown: Shown,
+    filtered: Filtered,
+    encoded: Encoded,
+    reading: Reading,
+) -> Result<Reply> {
+    if descending && order_by.is_none() {
+        return Err(Error::invalid("`descending` needs `order_by`"));
+    }
+    let direction = if descending { v1::Direction::Descending } else { v1::Direction::Ascending };
+    let (database, collection) = asked.names();
+    let request = v1::ScrollRequest {
+        database,
+        collection,
+        limit,
+        cursor: cursor_of(&cursor)?,
+        columns: shown.names(),
+        options: reading.options()?,
+        filter: filtered.message()?,
+        order_by: order_by.map(|column| v1::OrderBy { column, direction: direction.into() }),
+        page_bytes,
+    };
+    let v1::ScrollResponse { rows, next, missing_rows, read_at } = asked.send(request).await?;
+    let (schema, extent) = (asked.schema().await?, Extent::new(missing_rows, &read_at));
+    let next = next_of(&next);
+    Ok(page(&schema, (rows, extent), encoded.get(), |got| to_json(&Scrolled { got, next })))
+}
+
+fn page(
+    schema: &Schema,
+    (rows, extent): (Option<v1::RowBatch>, Extent),
+    encoding: Encoding,
+    write: impl FnOnce(Got<'_>) -> Vec<u8>,
+) -> Reply {
+    let rows = rows.unwrap_or_default();
+    let table = Table::new(schema, rows.ids.as_ref(), &rows.columns, encoding);
+    let got = Got { rows: table.rows(), types: types_of(schema, |name| table.has(name)), extent };
+    let text = aside(rows.encoded_len(), || write(got)).into();
+    Reply::Json { text, has_vectors: table.has_vectors() }
+}
+
+pub(super) async fn count(asked: Asked, filtered: Filtered, reading: Reading) -> Result<Reply> {
+    let ((database, collection), options) = (asked.names(), reading.options()?);
+    let request = v1::CountRequest { database, collection, options, filter: filtered.message()? };
+    let v1::CountResponse { rows, missing_rows, read_at } = asked.send(request).await?;
+    Ok(Reply::of(&Counted { count: rows, extent: Extent::new(missing_rows, &read_at) }))
+}
+
+pub(super) async fn export(
+    asked: Asked,
+    filtered: Filtered,
+    encoded: Encoded,
+    reading: Reading,
+) -> Result<Reply> {
+    let ((database, collection), options) = (asked.names(), reading.options()?);
+    let request = v1::ExportRequest { database, collection, options, filter: filtered.message()? };
+    let answers: Answers<v1::ExportResponse> = asked.send(request).await?;
+    let schema = asked.schema().await?;
+    let line = move |answer: Result<v1::ExportResponse>| {
+        let v1::ExportResponse { row_count, missing_rows, read_at, rows, .. } = answer?;
+        let Some(rows) = rows else {
+            let (types, extent) =
+                (types_of(&schema, |_| true), Extent::new(missing_rows, &read_at));
+            return Ok(to_json(&Line::First { count: row_count, types, extent }));
+        };
+        let table = Table::new(&schema, rows.ids.as_ref(), &rows.columns, encoded.get());
+        Ok(aside(rows.encoded_len(), || to_json(&Line::Page { rows: table.rows() })))
+    };
+    Ok(Reply::Lines(Box::pin(answers.map(line))))
+}

@@ -1,0 +1,237 @@
+//! Every path of the HTTP port against callers who lack its right; cookies; row rules.
+
+use super::rights::{LISTS, needed};
+use super::tls::Authority;
+use super::{Guarded, audit, on};
+use crate::json::{Web, ids};
+use crate::serving::TestServer;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_client::proto::{self as v1, Right};
+use vicinal_config::ClientCertificates;
+use vicinal_types::{SystemClock, TestClock};
+
+/// The right of a path, written apart from the server's table, and a body about `docs`.
+fn short_path(method: &str, path: &str) -> (Right, Value) {
+    let rows = json!({ "rows": [{ "id": 1, "v": [1, 0, 0, 0], "year": 1 }] });
+    match (method, path.rsplit('/').next().unwrap()) {
+        (_, "session") => (Right::Unspecified, json!({})),
+        ("get", _) | (_, "scroll" | "count" | "export" | "aggregate") => (Right::Read, json!({})),
+        ("put", _) | (_, "collections") => (Right::Manage, declaration()),
+        ("delete", _) => (Right::Manage, json!({})),
+        (_, "insert" | "upsert" | "update") => (Right::Write, rows),
+        (_, "delete") => (Right::Write, json!({ "ids": [1] })),
+        (_, "flush") => (Right::Write, json!({})),
+        (_, "get") => (Right::Read, json!({ "ids": [1] })),
+        (_, "search" | "explain") => (Right::Read, json!({ "vector": [1, 0, 0, 0] })),
+        (_, "search_batch") => (Right::Read, json!({ "queries": [{ "id": 1 }] })),
+        (_, "analyze") => (Right::Read, json!({ "text": "x" })),
+        _ => panic!("say which right {method} {path} needs"),
+    }
+}
+
+fn declaration() -> Value {
+    json!({
+        "collection": "docs",
+        "vectors": [{ "name": "v", "dimension": 4, "metric": "l2" }],
+        "columns": [{ "name": "word", "type": "string", "nullable": true }, { "name": "year", "type": "int64" }],
+    })
+}
+
+/// Fills the fields of a call's message that name its object.
+fn about_docs(fields: &Value, snapshot: &str) -> Value {
+    let vectors = json!([{ "name": "v", "dimension": 4, "metric": "METRIC_L2" }]);
+    let filled = fields.as_object().unwrap().iter().filter_map(|(name, schema)| {
+        let value = match name.as_str() {
+            "collection" => json!("docs"),
+            "collections" => json!(["docs"]),
+            "alias" => json!("current"),
+            "snapshot" => json!(snapshot),
+            "spec" => json!({ "name": "docs", "vectors": vectors }),
+            "search" => json!({ "collection": "docs", "k": 1, "vector": { "floats": { "values": [1, 0, 0, 0] } } }),
+            "column" if schema.get("$ref").is_some() => json!({ "name": "word", "type": "SCALAR_TYPE_STRING" }),
+            _ => return None,
+        };
+        Some((name.clone(), value))
+    });
+    Value::Object(filled.collect())
+}
+
+#[tokio::test]
+async fn every_path_refuses_nobody_a_lower_right_and_the_right_elsewhere() {
+    let it = Guarded::start(Arc::new(SystemClock), |config| config.mcp.enabled = true).await;
+    let web = it.server.web();
+    let mut here = vec![web.key(&it.key("none", &[]).await)];
+    for right in [Right::Read, Right::Write, Right::Manage, Right::Admin] {
+        let scope = if right == Right::Admin { "*" } else { "docs" };
+        here.push(
+            web.key(
+                &it.key(&format!("{right:?}"), &[on(right, scope), on(right, "current")]).await,
+            ),
+        );
+    }
+    let elsewhere = ["others", "shop/*", "shop/docs"].map(|to| on(Right::Admin, to));
+    let elsewhere = web.key(&it.key("else", &elsewhere).await);
+    let (document, mut walked) = (web.send("GET /openapi.json", "").await.ok(), 0);
+    let paths = document["paths"].as_object().unwrap().iter();
+    let operations =
+        paths.flat_map(|(path, all)| all.as_object().unwrap().iter().map(move |of| (path, of)));
+    for (path, (method, operation)) in
+        operations.filter(|(_, of)| of.1["operationId"] != "sign_out")
+    {
+        here[4].declare("docs", declaration()).await;
+        it.admin.set_alias("current", "docs").await.unwrap();
+        let rpc = operation["x-rpc"].as_str().unwrap().split_once('.').unwrap();
+        let (right, body) = if path.starts_with("/v1/") {
+            short_path(method, path)
+        } else {
+            let snapshot =
+                if rpc.0 == "Snapshots" { it.snapshot("docs").await } else { String::new() };
+            let input =
+                operation["requestBody"]["content"]["application/json"]["schema"]["$ref"].as_str();
+            let fields = &document.pointer(&input.unwrap()[1..]).unwrap()["properties"];
+            (needed(rpc.0, rpc.1), about_docs(fields, &snapshot))
+        };
+        let line = format!("{} {}", method.to_uppercase(), path.replace("{collection}", "docs"));
+        let send = async |caller: &Web| caller.send(&line, body.to_string()).await;
+        let right = right as usize;
+        assert_eq!(web.send(&line, "not read").await.status, 401, "{line}");
+        for lower in &here[..right] {
+            assert_eq!(send(lower).await.status, 403, "{line}");
+        }
+        let (far, near) = (send(&elsewhere).await, send(&here[right]).await);
+        assert!(![401, 403, 405, 415, 500].contains(&near.status), "{line}: {}", near.text());
+        if LISTS.contains(&rpc.1) {
+            assert!(
+                !far.ok().to_string().contains("docs") && near.text().contains("docs"),
+                "{line}"
+            );
+        } else if right > 0 {
+            assert_eq!(far.status, 403, "{line}: {}", far.text());
+        }
+        walked += 1;
+    }
+    assert!(walked >= 85, "{walked}");
+    for line in ["GET /v1/sample", "POST /mcp"] {
+        assert_eq!(web.send(line, "").await.status, 401, "{line}");
+    }
+}
+
+#[tokio::test]
+async fn a_row_rule_and_the_audit_log_hold_on_short_paths_and_for_tools() {
+    let it = Guarded::start(Arc::new(SystemClock), |config| {
+        (config.mcp.enabled, config.mcp.writes) = (true, true);
+        config.audit.writes = vec!["docs".parse().unwrap()];
+    })
+    .await;
+    let rule = v1::Grant { rows: Some("year < 3".into()), ..on(Right::Write, "docs") };
+    let tenant = it.server.web().key(&it.key("tenant", &[rule]).await);
+    assert_eq!(ids(&tenant.ok("docs/search", json!({ "id": 2 })).await["hits"]), ["2", "1", "0"]);
+    tenant.ask("docs/search", json!({ "id": 4 })).await.fails(404, "no row with the id 4");
+    assert_eq!(ids(&tenant.ok("docs/get", json!({ "ids": [4, 1] })).await["rows"]), ["1"]);
+    assert_eq!(tenant.ok("docs/aggregate", json!({})).await["count"], 3);
+    assert!(!tenant.ask("docs/export", json!({})).await.text().contains("word 4"));
+    let described =
+        tenant.tool("describe_collection", json!({ "collection": "docs" })).await.unwrap();
+    assert_eq!(
+        (&described["rows"], &described["columns"][0]["common_values"]),
+        (&json!(3), &json!(["word 0", "word 2"]))
+    );
+    assert!(tenant.tool("doctor", json!({})).await.unwrap_err().contains("admin"));
+    assert_eq!(
+        tenant.tool("delete", json!({ "collection": "docs", "ids": [1, 4] })).await.unwrap()["deleted"],
+        1
+    );
+    let elsewhere = it.server.web().key(&it.key("else", &[on(Right::Read, "others")]).await);
+    elsewhere.ask("docs/delete", json!({ "ids": [1] })).await.fails(403, "write");
+    it.key("last", &[]).await;
+    let lines = audit::lines(&it.server.directory.path().join("data/audit"));
+    for expected in
+        ["key:tenant Rows.Delete OK default/docs 1", "key:else Rows.Delete PERMISSION_DENIED"]
+    {
+        assert!(lines.iter().any(|line| line.starts_with(expected)), "{expected}: {lines:#?}");
+    }
+}
+
+#[tokio::test]
+async fn a_cookie_ends_with_its_time_or_its_credential() {
+    let clock = Arc::new(TestClock::default());
+    let it = Guarded::start(clock.clone(), |config| {
+        config.http.origins = vec!["http://app.test".into()]
+    })
+    .await;
+    let (web, key) = (it.server.web(), it.key("app", &[on(Right::Read, "docs")]).await);
+    let user = v1::CreateUserRequest {
+        name: "ada".into(),
+        password: Some("long password".into()),
+        ..Default::default()
+    };
+    it.admin.create_user(user).await.unwrap();
+    let by_password =
+        |text: &str| web.with("authorization", &format!("Basic {}", STANDARD.encode(text)));
+    let sign_in = async |caller: Web| {
+        let answer = caller.send("POST /v1/session", "").await;
+        let (cookie, options) = answer.header("set-cookie").unwrap().split_once("; ").unwrap();
+        assert_eq!(options, "Path=/; Max-Age=43200; HttpOnly; SameSite=Strict");
+        (web.with("cookie", &format!("other=ü; {cookie}")), cookie.to_owned())
+    };
+    let caller = async |web: &Web| {
+        let answer = web.send("GET /v1/session", "").await;
+        if answer.status == 401 { Value::Null } else { answer.ok()["caller"].take() }
+    };
+    let wrong = by_password("ada:wrong password").send("POST /v1/session", "").await;
+    assert_eq!((wrong.status, wrong.header("set-cookie")), (401, None));
+    let ((ada, text), (app, _)) =
+        (sign_in(by_password("ada:long password")).await, sign_in(web.key(&key)).await);
+    assert_eq!([caller(&ada).await, caller(&app).await], ["user:ada", "key:app"]);
+    assert_eq!(app.ok("docs/count", json!({})).await["count"], 10);
+    assert_eq!(
+        ada.send("POST /v1/session", "").await.header("set-cookie"),
+        None,
+        "it is not prolonged"
+    );
+    assert!(caller(&ada.with("origin", "http://app.test")).await.is_null());
+    assert!(caller(&web.with("cookie", &text.replace(":ada:", ":ada:9"))).await.is_null());
+
+    let changed = json!({ "password": "other password" }).to_string();
+    by_password("ada:long password")
+        .send("POST /vicinal.v1.Access/ChangePassword", changed)
+        .await
+        .ok();
+    it.admin.drop_key("app").await.unwrap();
+    assert!(caller(&ada).await.is_null() && caller(&app).await.is_null());
+    let (ada, _) = sign_in(by_password("ada:other password")).await;
+    clock.advance(Duration::from_secs(12 * 3_600 - 1));
+    assert_eq!(caller(&ada).await, "user:ada");
+    clock.advance(Duration::from_secs(2));
+    assert!(caller(&ada).await.is_null());
+    assert!(
+        ada.send("DELETE /v1/session", "")
+            .await
+            .header("set-cookie")
+            .unwrap()
+            .contains("Max-Age=0")
+    );
+}
+
+#[tokio::test]
+async fn a_port_with_tls_serves_json_only_over_it() {
+    let authority = Authority::new("ours");
+    let server =
+        TestServer::start_with(|config| authority.configure(config, ClientCertificates::Optional))
+            .await;
+    let web = server.web();
+    for line in ["GET /v1/collections", "GET /console/"] {
+        web.send(line, "").await.fails(400, "https://");
+    }
+    let stream = authority.handshake(server.running.http_addr(), &rustls::version::TLS13).await;
+    let mut stream = tokio::io::BufReader::new(stream);
+    let key = json!({ "name": "root", "roles": ["admin"] }).to_string();
+    let key = web.send_on(&mut stream, "POST /vicinal.v1.Access/CreateKey", key).await.ok();
+    let signed_in =
+        web.key(key["secret"].as_str().unwrap()).send_on(&mut stream, "POST /v1/session", "").await;
+    assert!(signed_in.header("set-cookie").unwrap().ends_with("; Secure"));
+}
