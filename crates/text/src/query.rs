@@ -1,6 +1,6 @@
 //! The text of a query as words and phrases, and the places of its words in another text.
 
-use crate::analyser::Analyser;
+use crate::analyser::{Analyser, Word};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use vicinal_types::limits::{PHRASE_SLOP_MAX, QUERY_TEXT_BYTES_MAX, QUERY_WORDS_MAX};
@@ -68,9 +68,9 @@ impl Query {
         if slop > PHRASE_SLOP_MAX {
             return Err(QueryError::Slop(slop));
         }
-        let mut query = Self::plain(analyser, text)?;
-        query.required.extend(Phrase::of(analyser, text, slop));
-        Ok(query)
+        let mut query = Self::empty(analyser, text)?;
+        query.add_phrase(text, slop);
+        query.checked()
     }
 
     /// Reads a text with `"a phrase"`, `+must` and `-not`. A phrase is required, unless it has a
@@ -89,12 +89,11 @@ impl Query {
             let quoted = item.strip_prefix(QUOTES).and_then(|within| within.split_once(QUOTES));
             let (words, after) = quoted.unwrap_or_else(|| split_bare(item));
             if signed.is_some() && rest.starts_with('-') {
-                query.excluded.extend(Phrase::of(analyser, words, 0));
+                query.excluded.extend(Phrase::of(analyser, (words, 0), |_| ()));
+            } else if signed.is_some() || quoted.is_some() {
+                query.add_phrase(words, 0);
             } else {
                 query.add_words(words);
-                if signed.is_some() || quoted.is_some() {
-                    query.required.extend(Phrase::of(analyser, words, 0));
-                }
             }
             (may_have_sign, rest) = (after.starts_with(char::is_whitespace), after.trim_start());
         }
@@ -140,12 +139,12 @@ impl Query {
     }
 
     fn add_words(&mut self, text: &str) {
-        self.analyser.each_word(text, &mut |word| {
-            let new = QueryWord { count: 0, is_extra: true };
-            let known = self.words.entry(word.text.to_owned()).or_insert(new);
-            known.count += 1;
-            known.is_extra &= word.is_extra;
-        });
+        self.analyser.each_word(text, &mut |word| count(&mut self.words, &word));
+    }
+
+    fn add_phrase(&mut self, text: &str, slop: u32) {
+        let phrase = Phrase::of(self.analyser, (text, slop), |word| count(&mut self.words, word));
+        self.required.extend(phrase);
     }
 
     fn checked(self) -> Result<Self, QueryError> {
@@ -169,13 +168,25 @@ impl Phrase {
         self.slop
     }
 
-    fn of(analyser: Analyser, text: &str, slop: u32) -> Option<Self> {
+    /// Calls `visit` for all words of the text, also the extra ones.
+    fn of(
+        analyser: Analyser,
+        (text, slop): (&str, u32),
+        mut visit: impl FnMut(&Word<'_>),
+    ) -> Option<Self> {
         let mut words = Vec::new();
         analyser.each_word(text, &mut |word| {
+            visit(&word);
             words.extend((!word.is_extra).then(|| (word.text.to_owned(), word.position)));
         });
         (!words.is_empty()).then_some(Self { words, slop })
     }
+}
+
+fn count(words: &mut BTreeMap<String, QueryWord>, word: &Word<'_>) {
+    let known = words.entry(word.text.to_owned()).or_insert(QueryWord { count: 0, is_extra: true });
+    known.count += 1;
+    known.is_extra &= word.is_extra;
 }
 
 /// Cuts off at least one character, and what follows it up to a space or a quote.
