@@ -11,16 +11,28 @@ const PAIRS: usize = 4;
 /// As a count, it stands for any count from here on.
 const HALF_MAX: u32 = 0xffff;
 
-impl Bound {
-    /// The bound of rows that are given by count and length. There is at least one.
-    pub(crate) fn of_words(rows: impl Iterator<Item = (u32, u32)>, mean_length: f64) -> Self {
-        let mut best: Vec<(u32, u32)> = Vec::new();
-        for (count, length) in rows.map(|(a, b)| (a.min(HALF_MAX), b.min(HALF_MAX))) {
-            if !best.iter().any(|known| known.0 >= count && known.1 <= length) {
-                best.retain(|known| known.0 > count || known.1 < length);
-                best.push((count, length));
-            }
+/// The pairs of count and length that no other row beats in both.
+#[derive(Default)]
+pub(crate) struct Front(Vec<(u32, u32)>);
+
+impl Front {
+    #[inline]
+    pub(crate) fn add(&mut self, count: u32, length: u32) {
+        let (count, length) = (count.min(HALF_MAX), length.min(HALF_MAX));
+        if !self.0.iter().any(|known| known.0 >= count && known.1 <= length) {
+            self.0.retain(|known| known.0 > count || known.1 < length);
+            self.0.push((count, length));
         }
+    }
+
+    pub(crate) fn add_all(&mut self, other: &Self) {
+        other.0.iter().for_each(|(count, length)| self.add(*count, *length));
+    }
+}
+
+impl Bound {
+    /// The bound of at least one row.
+    pub(crate) fn of_words(Front(mut best): Front, mean_length: f64) -> Self {
         best.sort_unstable();
         while best.len() > PAIRS {
             // The neighbours are joined whose joint pair scores least with the usual k1 and b.

@@ -2,7 +2,7 @@
 
 use crate::error::BuildError;
 use crate::format::bits::{put_varint, take_varint};
-use crate::format::{Kind, Writer, sparse_key};
+use crate::format::{Kind, Writer, first_bytes, sparse_key};
 use crate::postings::Postings;
 use crate::sparse::SparseVector;
 use crate::unpacked::Unpacked;
@@ -116,18 +116,21 @@ impl Occurrences {
         &self.bytes[..self.key_bytes]
     }
 
-    fn unpack(&self, list: &mut Unpacked) {
-        let (mut rest, mut row) = (&self.bytes[self.key_bytes..], 0);
+    fn unpack(&self, list: &mut Unpacked, positions: &mut Vec<u32>) {
+        let (mut rest, mut row, mut count) = (&self.bytes[self.key_bytes..], 0, 0);
         list.clear();
         while let [Some(step), Some(value), Some(position)] =
             [(); 3].map(|()| take_varint::<u32>(&mut rest))
         {
-            row += step;
-            match list.values.last_mut() {
-                Some(count) if step == 0 => *count = counted(*count, value),
-                _ => list.push(row, value),
+            // A count starts from a sparse value too, which may have all 32 bits.
+            (row, count) =
+                (row + step, if positions.is_empty() { value } else { counted(count, value) });
+            positions.push(position);
+            if rest.first() != Some(&0) {
+                positions.sort_unstable();
+                list.push(row, count, positions);
+                positions.clear();
             }
-            list.insert_position(position);
         }
     }
 }
@@ -153,12 +156,14 @@ impl Keys {
     }
 
     fn write(self, mut writer: Writer, cancel: &Cancel) -> Result<Postings, BuildError> {
-        let (mut all, mut list) = (Vec::from_iter(self.all), Unpacked::default());
-        all.sort_unstable_by(|a, b| a.key().cmp(b.key()));
-        for occurrences in all {
+        let (mut list, mut positions) = Default::default();
+        let mut all = Vec::from_iter(self.all.into_iter().map(|of| (first_bytes(of.key()), of)));
+        all.sort_unstable_by(|a, b| a.0.cmp(&b.0).then_with(|| a.1.key().cmp(b.1.key())));
+        for (_, occurrences) in all {
             cancel.check()?;
-            occurrences.unpack(&mut list);
-            writer.push(occurrences.key(), &list)?;
+            occurrences.unpack(&mut list, &mut positions);
+            writer.push(&list)?;
+            writer.end_list(occurrences.key());
         }
         Ok(Postings::written(writer))
     }

@@ -19,7 +19,7 @@ mod list;
 mod writer;
 
 pub(crate) use block::{BLOCK_ROWS, Block, END, LAST, PLAIN_SPAN, Plain, read_positions};
-pub(crate) use dictionary::{Dictionary, Entries};
+pub(crate) use dictionary::{Dictionary, Entries, first_bytes};
 pub(crate) use list::List;
 pub(crate) use writer::Writer;
 
@@ -114,7 +114,9 @@ impl Head {
 impl<'a> Lengths<'a> {
     fn encode(lengths: &[u32]) -> Vec<u8> {
         let width = if lengths.iter().all(|length| *length <= u16::MAX.into()) { 2 } else { 4 };
-        lengths.iter().flat_map(|length| length.to_le_bytes().into_iter().take(width)).collect()
+        let mut bytes = Vec::with_capacity(width * lengths.len());
+        lengths.iter().for_each(|length| bytes.extend(&length.to_le_bytes()[..width]));
+        bytes
     }
 
     /// None for sparse vectors, or if the bytes do not fit the rows.

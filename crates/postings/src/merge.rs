@@ -1,14 +1,14 @@
 //! Merges postings without reading their rows again.
 
 use crate::error::BuildError;
-use crate::format::{END, Entries, Kind, LAST, List, Writer};
+use crate::format::{BLOCK_ROWS, END, Entries, Kind, LAST, List, Sections, Writer};
 use crate::postings::Postings;
 use crate::reader::Reader;
 use crate::unpacked::Unpacked;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
-use vicinal_types::{Bitmap, Cancel};
+use vicinal_types::Cancel;
 
 /// One input of a merge.
 #[derive(Clone, Copy)]
@@ -26,29 +26,56 @@ impl Part<'_> {
     fn kept(&self) -> impl Iterator<Item = (u32, u32)> {
         (0..).zip(self.new_rows.iter().copied()).filter(|(_, new)| *new != Self::GONE)
     }
+}
 
-    fn copy(&self, list: List<'_>, into: &mut Unpacked) {
+/// The result so far, and the rows that wait for their block to fill.
+struct Output {
+    writer: Writer,
+    block: Unpacked,
+    positions: Vec<u32>,
+}
+
+impl Output {
+    fn copy(&mut self, list: List<'_>, new_rows: &[u32]) -> Result<(), BuildError> {
         let (mut reader, mut next) = (Reader::new(list), 0);
         while let row @ ..=LAST = reader.seek(next) {
-            if let new @ ..=LAST = self.new_rows[row as usize] {
-                into.push(new, reader.value());
-                reader.positions(&mut into.positions);
+            if let new @ ..=LAST = new_rows[row as usize] {
+                self.positions.clear();
+                reader.positions(&mut self.positions);
+                self.block.push(new, reader.value(), &self.positions);
+                if self.block.rows.len() == BLOCK_ROWS {
+                    self.end_block()?;
+                }
             }
             next = row + 1;
         }
+        Ok(())
+    }
+
+    fn end_block(&mut self) -> Result<(), BuildError> {
+        self.writer.push(&self.block)?;
+        self.block.clear();
+        Ok(())
     }
 }
 
 impl Postings {
-    /// Merges parts of one kind. Beside its result it holds the lengths and one unpacked list.
+    /// The memory for a [merge](Self::merge) of postings with so many bytes and rows, and for its
+    /// `new_rows`. The result is held twice while it is cut to its size.
+    pub fn merge_bytes(bytes: u64, row_count: u64) -> u64 {
+        5 * bytes / 2 + 12 * row_count
+    }
+
+    /// Merges parts of one kind. Beside its result it holds the lengths and one unpacked block.
     ///
     /// # Errors
     /// See [`BuildError`].
     ///
     /// # Panics
-    /// Unless the new rows of all parts are the numbers from 0 on, each once and in any order.
+    /// Unless the new rows of one part after the other are the numbers from 0 on.
     pub fn merge(kind: &Kind, parts: &[Part<'_>], cancel: &Cancel) -> Result<Self, BuildError> {
-        let mut writer = writer_for(kind, parts)?;
+        let (writer, (block, positions)) = (writer_for(kind, parts)?, Default::default());
+        let mut output = Output { writer, block, positions };
         let mut inputs: Vec<(Entries<'_>, List<'_>)> = parts
             .iter()
             .map(|part| (part.postings.dictionary().entries(), List::default()))
@@ -56,14 +83,13 @@ impl Postings {
         // Each part begins at an empty key without rows.
         let mut next: BinaryHeap<_> =
             (0..parts.len()).map(|at| Reverse((Vec::new(), at))).collect();
-        let (mut key, mut merged) = (Vec::new(), Unpacked::default());
+        let mut key = Vec::new();
         while let Some(Reverse((least, _))) = next.peek() {
             cancel.check()?;
             key.clone_from(least);
-            merged.clear();
             while let Some(mut top) = next.peek_mut().filter(|top| top.0.0 == key) {
                 let (part, (entries, list)) = (parts[top.0.1], &mut inputs[top.0.1]);
-                part.copy(*list, &mut merged);
+                output.copy(*list, part.new_rows)?;
                 if let Some(following) = entries.advance() {
                     *list = following;
                     entries.key().clone_into(&mut top.0.0);
@@ -71,26 +97,32 @@ impl Postings {
                     PeekMut::pop(top);
                 }
             }
-            merged.sort();
-            writer.push(&key, &merged)?;
+            output.end_block()?;
+            output.writer.end_list(&key);
         }
-        Ok(Self::written(writer))
+        Ok(Self::written(output.writer))
     }
 }
 
 fn writer_for(kind: &Kind, parts: &[Part<'_>]) -> Result<Writer, BuildError> {
     let row_count = parts.iter().flat_map(Part::kept).count();
     let mut lengths = vec![0; if *kind == Kind::Sparse { 0 } else { row_count }];
-    let mut taken = Bitmap::new(row_count);
+    let mut due = 0..;
     for part in parts {
         if part.postings.kind() != kind {
             return Err(BuildError::Unlike);
         }
         assert_eq!(part.new_rows.len(), part.postings.row_count() as usize, "one for each row");
-        assert!(part.kept().all(|(_, new)| taken.insert(new)), "a new row is given once");
+        assert!(part.kept().all(|(_, new)| due.next() == Some(new)), "new rows count up");
         if let Some(known) = part.postings.lengths() {
             part.kept().for_each(|(old, new)| lengths[new as usize] = known.of(old));
         }
     }
-    Writer::new(kind.clone(), row_count, lengths)
+    let mut writer = Writer::new(kind.clone(), row_count, lengths)?;
+    // Joined lists have wider gaps, and more of them have skips.
+    let room = |of: fn(&Sections) -> usize| {
+        parts.iter().map(|part| of(part.postings.sections())).sum::<usize>() * 5 / 4
+    };
+    writer.reserve([room(|of| of.lists.len()), room(|of| of.positions.len())]);
+    Ok(writer)
 }

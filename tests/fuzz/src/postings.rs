@@ -64,7 +64,8 @@ fn use_all(postings: &Postings) {
             postings.search_text(&text, &search).expect("never cancelled");
         }
     }
-    let part = Part { postings, new_rows: &Vec::from_iter((0..ROWS).rev()) };
+    let new_rows = &Vec::from_iter([Part::GONE].into_iter().chain(0..ROWS - 1));
+    let part = Part { postings, new_rows };
     let merged = Postings::merge(postings.kind(), &[part], &never).expect("few rows");
     Postings::open(merged.sections().clone()).expect("a merge writes right bytes");
 }

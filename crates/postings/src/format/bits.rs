@@ -11,8 +11,12 @@ pub(crate) fn put_varint(bytes: &mut Vec<u8>, mut value: u64) {
 
 #[inline]
 pub(crate) fn take_varint<T: TryFrom<u64>>(bytes: &mut &[u8]) -> Option<T> {
-    let mut value = 0;
-    for at in 0..10 {
+    let first = *bytes.split_off_first()?;
+    if first < 0x80 {
+        return u64::from(first).try_into().ok();
+    }
+    let mut value = u64::from(first & 0x7f);
+    for at in 1..10 {
         let byte = *bytes.split_off_first()?;
         value |= u64::from(byte & 0x7f) << (7 * at);
         if byte < 0x80 {
@@ -34,10 +38,10 @@ pub(super) fn packed_bytes(count: usize, width: u8) -> usize {
 }
 
 /// Appends values one after the other, lowest bit first.
-pub(super) fn pack(bytes: &mut Vec<u8>, values: &[u32], width: u8) {
+pub(super) fn pack(bytes: &mut Vec<u8>, values: impl Iterator<Item = u32>, width: u8) {
     let (mut held, mut count) = (0_u64, 0);
     for value in values {
-        held |= u64::from(*value) << count;
+        held |= u64::from(value) << count;
         count += width;
         if count >= 32 {
             bytes.extend_from_slice(&held.to_le_bytes()[..4]);

@@ -156,25 +156,23 @@ impl<'a> Block<'a> {
     }
 }
 
-/// Appends some rows of a sparse list as a block, which is plain if it can be.
-pub(super) fn put_sparse_block(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<usize>) {
-    let first = range.start.checked_sub(1).map_or(0, |before| list.rows[before] + 1);
-    if range.len() < BLOCK_ROWS || list.rows[range.end - 1] - first >= PLAIN_SPAN {
-        return put_block(bytes, list, range);
+/// Appends rows of a sparse list as a block, which is plain if it can be. None is below `first`.
+pub(super) fn put_sparse_block(bytes: &mut Vec<u8>, first: u32, (rows, values): (&[u32], &[u32])) {
+    if rows.len() < BLOCK_ROWS || rows[BLOCK_ROWS - 1] - first >= PLAIN_SPAN {
+        return put_block(bytes, first, (rows, values));
     }
     bytes.push(PLAIN);
-    list.rows[range.clone()].iter().for_each(|row| bytes.extend(&row.to_le_bytes()[..2]));
-    bytes.extend(list.values[range].iter().flat_map(|value| value.to_le_bytes()));
+    rows.iter().for_each(|row| bytes.extend(&row.to_le_bytes()[..2]));
+    bytes.extend(values.iter().flat_map(|value| value.to_le_bytes()));
 }
 
-/// Appends some rows of a list as a block.
-pub(super) fn put_block(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<usize>) {
-    let (values, count) = (&list.values[range.clone()], range.len());
+/// Appends rows of a list as a block. None is below `first`.
+pub(super) fn put_block(bytes: &mut Vec<u8>, first: u32, (rows, values): (&[u32], &[u32])) {
+    let (count, mut next) = (rows.len(), first);
     let shift = values.iter().fold(0, |all, value| all | value).trailing_zeros() % 32;
     let base = values.iter().min().map_or(0, |least| least >> shift);
-    let mut next = range.start.checked_sub(1).map_or(0, |before| list.rows[before] + 1);
     let (mut gaps, mut rests) = ([0; BLOCK_ROWS], [0; BLOCK_ROWS]);
-    for (at, row) in list.rows[range].iter().enumerate() {
+    for (at, row) in rows.iter().enumerate() {
         (gaps[at], rests[at], next) = (row - next, (values[at] >> shift) - base, row + 1);
     }
     let fields = [&gaps[..count], &rests[..count]].map(|field| (field, width_of(field)));
@@ -186,27 +184,24 @@ pub(super) fn put_block(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<usize
             bytes.resize(start + packed_bytes(count, width), 0);
             BitPacker4x::new().compress(field, &mut bytes[start..], width);
         } else {
-            pack(bytes, field, width);
+            pack(bytes, field.iter().copied(), width);
         }
     }
 }
 
 /// Appends the positions of a block.
 pub(super) fn put_positions(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<usize>) {
-    let (mut counts, mut steps) = (Vec::with_capacity(range.len()), Vec::new());
-    for positions in range.clone().map(|at| list.positions_at(at)) {
-        counts.push(u32::try_from(positions.len()).expect("a row has fewer words than 2^32"));
-        steps.extend(positions.first());
-        steps.extend(positions.windows(2).map(|two| two[1] - two[0]));
-    }
-    let step_width = width_of(&steps).max(1);
-    if counts == list.values[range] {
+    let count = |at| u32::try_from(list.steps_of(at..at + 1).len()).expect("fewer words than 2^32");
+    let (counts, steps) = (range.clone().map(count), list.steps_of(range.clone()));
+    let step_width = width_of(steps).max(1);
+    if counts.clone().eq(list.values[range].iter().copied()) {
         bytes.extend([COUNTS_ARE_VALUES, step_width]);
     } else {
-        bytes.extend([width_of(&counts), step_width]);
-        pack(bytes, &counts, width_of(&counts));
+        let count_width = width_of(counts.clone().max().as_slice());
+        bytes.extend([count_width, step_width]);
+        pack(bytes, counts, count_width);
     }
-    pack(bytes, &steps, step_width);
+    pack(bytes, steps.iter().copied(), step_width);
 }
 
 /// Appends the positions of one row of a block, given all its values. Wrong bytes give none.

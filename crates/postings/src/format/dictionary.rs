@@ -32,10 +32,18 @@ pub(crate) struct Entries<'a> {
     dictionary: Dictionary<'a>,
     next: usize,
     key: Vec<u8>,
-    /// What follows the last key, its list and its positions.
+    /// What follows the last key, and the offsets behind its list and its positions.
     run: &'a [u8],
-    lists: &'a [u8],
-    positions: &'a [u8],
+    offsets: [usize; 2],
+}
+
+/// The fields of one key.
+struct Entry<'a> {
+    shared: usize,
+    own: &'a [u8],
+    row_count: u32,
+    list_bytes: usize,
+    positions_bytes: usize,
 }
 
 #[derive(Default)]
@@ -64,12 +72,38 @@ impl<'a> Dictionary<'a> {
 
     pub(crate) fn entries(self) -> Entries<'a> {
         let key = Vec::with_capacity(64);
-        Entries { dictionary: self, next: 0, key, run: &[], lists: &[], positions: &[] }
+        Entries { dictionary: self, next: 0, key, run: &[], offsets: [0; 2] }
     }
 
     pub(crate) fn find(self, key: &[u8]) -> Option<List<'a>> {
+        let run = self.run_of(key)?;
+        let (mut bytes, [mut list, mut positions]) = self.run(run)?;
+        // No key is put together. `matched` is what the key before shares with the wanted one.
+        let mut matched = 0;
+        for _ in 0..RUN_KEYS.min(self.key_count - run * RUN_KEYS) {
+            let entry = Entry::take(&mut bytes)?;
+            if entry.shared < matched {
+                return None;
+            }
+            if entry.shared == matched {
+                let wanted = &key[matched..];
+                let same = entry.own.iter().zip(wanted).take_while(|(a, b)| a == b).count();
+                match entry.own.get(same).cmp(&wanted.get(same)) {
+                    Ordering::Less => matched += same,
+                    Ordering::Equal => return entry.list(self.sections, [list, positions]),
+                    Ordering::Greater => return None,
+                }
+            }
+            list = list.checked_add(entry.list_bytes)?;
+            positions = positions.checked_add(entry.positions_bytes)?;
+        }
+        None
+    }
+
+    /// The last run that begins with no later key.
+    fn run_of(self, key: &[u8]) -> Option<usize> {
         let number = |bytes: [u8; 8]| u64::from_le_bytes(bytes).swap_bytes();
-        let (wanted, mut entries) = (number(prefix(key)), self.entries());
+        let wanted = first_bytes(key);
         // The runs before `low` begin with no later key, and those from `high` on with a later one.
         let mut high = self.prefixes.partition_point(|of| number(*of) <= wanted);
         let mut low = high;
@@ -78,20 +112,38 @@ impl<'a> Dictionary<'a> {
         }
         while low < high {
             let middle = low.midpoint(high);
-            entries.next = middle * RUN_KEYS;
-            entries.advance()?;
-            if entries.key() <= key { low = middle + 1 } else { high = middle }
+            let first = Entry::take(&mut self.run(middle)?.0)?;
+            if first.own <= key { low = middle + 1 } else { high = middle }
         }
-        entries.next = low.checked_sub(1)? * RUN_KEYS;
-        loop {
-            let list = entries.advance()?;
-            // Keys differ early, so a loop is quicker than a call.
-            match entries.key().iter().cmp(key) {
-                Ordering::Less => {}
-                Ordering::Equal => return Some(list),
-                Ordering::Greater => return None,
-            }
-        }
+        low.checked_sub(1)
+    }
+
+    /// The entries of a run and all after it, and the offsets of its first list and positions.
+    #[inline]
+    fn run(self, run: usize) -> Option<(&'a [u8], [usize; 2])> {
+        let mut bytes = self.runs.get(u64::from_le_bytes(self.offsets[run]).try_into().ok()?..)?;
+        let offsets = [take_varint(&mut bytes)?, take_varint(&mut bytes)?];
+        Some((bytes, offsets))
+    }
+}
+
+impl<'a> Entry<'a> {
+    #[inline(always)]
+    fn take(bytes: &mut &'a [u8]) -> Option<Self> {
+        let (shared, own): (_, usize) = (take_varint(bytes)?, take_varint(bytes)?);
+        Some(Self {
+            shared,
+            own: bytes.split_off(..own)?,
+            row_count: take_varint(bytes)?,
+            list_bytes: take_varint(bytes)?,
+            positions_bytes: take_varint(bytes)?,
+        })
+    }
+
+    #[inline]
+    fn list(&self, of: &'a Sections, [list, positions]: [usize; 2]) -> Option<List<'a>> {
+        let positions = of.positions.get(positions..)?.get(..self.positions_bytes)?;
+        List::decode(self.row_count, of.lists.get(list..)?.get(..self.list_bytes)?, positions)
     }
 }
 
@@ -99,25 +151,21 @@ impl<'a> Entries<'a> {
     /// Goes to the next key, and returns its list. None at the end, or if the bytes are wrong.
     #[inline]
     pub(crate) fn advance(&mut self) -> Option<List<'a>> {
-        let Dictionary { key_count, offsets, runs, sections, .. } = self.dictionary;
-        if self.next >= key_count {
+        if self.next >= self.dictionary.key_count {
             return None;
         }
         if self.next.is_multiple_of(RUN_KEYS) {
-            self.run =
-                runs.get(u64::from_le_bytes(offsets[self.next / RUN_KEYS]).try_into().ok()?..)?;
-            self.lists = sections.lists.get(take_varint(&mut self.run)?..)?;
-            self.positions = sections.positions.get(take_varint(&mut self.run)?..)?;
+            (self.run, self.offsets) = self.dictionary.run(self.next / RUN_KEYS)?;
             self.key.clear();
         }
         self.next += 1;
-        self.key.truncate(take_varint(&mut self.run)?);
-        let own: usize = take_varint(&mut self.run)?;
-        self.key.extend_from_slice(self.run.split_off(..own)?);
-        let row_count = take_varint(&mut self.run)?;
-        let list = self.lists.split_off(..take_varint::<usize>(&mut self.run)?)?;
-        let positions = self.positions.split_off(..take_varint::<usize>(&mut self.run)?)?;
-        List::decode(row_count, list, positions)
+        let entry = Entry::take(&mut self.run)?;
+        self.key.truncate(entry.shared);
+        self.key.extend_from_slice(entry.own);
+        let list = entry.list(self.dictionary.sections, self.offsets)?;
+        self.offsets[0] += entry.list_bytes;
+        self.offsets[1] += entry.positions_bytes;
+        Some(list)
     }
 
     pub(crate) fn key(&self) -> &[u8] {
@@ -148,6 +196,11 @@ impl DictionaryWriter {
     pub(super) fn finish(self) -> Vec<u8> {
         [self.prefixes, self.offsets, self.runs].concat()
     }
+}
+
+/// The first bytes of a key, as a number that sorts as they do.
+pub(crate) fn first_bytes(key: &[u8]) -> u64 {
+    u64::from_le_bytes(prefix(key)).swap_bytes()
 }
 
 fn prefix(key: &[u8]) -> [u8; 8] {

@@ -4,7 +4,6 @@ use crate::corpus::{self, reopened, rows, some_rows};
 use crate::sparse;
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
-use rand::seq::SliceRandom as _;
 use vicinal_postings::{
     BuildError, Kind, OpenError, Part, Postings, Sections, SparseVector, TextBuilder,
 };
@@ -15,10 +14,7 @@ fn check_merges<R: Clone>(rows: &[R], build: fn(&[R]) -> Postings) {
     let (mut random, inputs) =
         (SmallRng::seed_from_u64(1), Vec::from_iter(rows.chunks(1_400).map(build)));
     for round in 0..12 {
-        let mut kept = Vec::from_iter(some_rows(&mut random, rows.len()).iter().take(round * 999));
-        if round % 2 == 0 {
-            kept.shuffle(&mut random);
-        }
+        let kept = Vec::from_iter(some_rows(&mut random, rows.len()).iter().take(round * 999));
         let mut new_rows = vec![Part::GONE; rows.len()];
         kept.iter().zip(0..).for_each(|(old, new)| new_rows[*old as usize] = new);
         let parts = inputs.iter().zip(new_rows.chunks(1_400));

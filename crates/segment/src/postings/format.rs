@@ -22,6 +22,15 @@ pub struct StoredPostings {
 }
 
 impl StoredPostings {
+    /// The memory that [`write`](Self::write) takes for an input with so many bytes of postings.
+    pub fn write_bytes(postings_bytes: u64, row_count: u32) -> u64 {
+        if postings_bytes == 0 {
+            0
+        } else {
+            Postings::merge_bytes(postings_bytes, row_count.into())
+        }
+    }
+
     /// Writes a durable file with the postings of some rows, from those that they have.
     ///
     /// # Errors

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Instant;
-use vicinal_segment::{ScalarIndexes, SealedView, SegmentView};
+use vicinal_segment::{ScalarIndexes, SealedView, SegmentView, StoredPostings};
 use vicinal_types::{Error, Result, SegmentId};
 
 /// Segments whose scalar indexes are queued or being built (`None`), or the time when their last
@@ -56,7 +56,7 @@ impl Indexes {
             // Without room it is asked for again.
             let postings = self.lacking_postings_bytes(&view.file);
             let needed = WorkBytes {
-                memory: bytes.max(2 * postings),
+                memory: bytes.max(StoredPostings::write_bytes(postings, view.file.rows.len())),
                 disk: bytes + postings,
                 given_back: 0,
             };

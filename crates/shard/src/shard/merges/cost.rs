@@ -2,7 +2,7 @@
 
 use super::{Deletions, Merges};
 use crate::background::WorkBytes;
-use vicinal_segment::{SealedView, SegmentFile, pack_bytes};
+use vicinal_segment::{SealedView, SegmentFile, StoredPostings, pack_bytes};
 use vicinal_types::SegmentId;
 
 impl Merges {
@@ -31,7 +31,8 @@ impl Merges {
             cost.disk += if kept > 0 { view.merged_bytes(deleted, schema, is_far) } else { 0 };
             cost.given_back += view.file_bytes();
             let postings = if kept > 0 { self.indexes.postings_bytes(&view.file) } else { 0 };
-            (cost.memory, cost.disk) = (cost.memory + 2 * postings, cost.disk + postings);
+            cost.memory += StoredPostings::write_bytes(postings, view.file.rows.len());
+            cost.disk += postings;
         }
         if is_far {
             return cost;
