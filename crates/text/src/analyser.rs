@@ -65,8 +65,16 @@ impl Analyser {
             last: Class::Gap,
             capital: None,
         };
-        each_letter(text, |letter, class, bytes| cutter.take(letter, class, bytes));
-        cutter.end_all();
+        let mut start = 0;
+        while start < text.len() {
+            start = cutter.take_plain(text, start);
+            let end = piece_end(text.as_bytes(), start);
+            each_letter(&text[start..end], |letter, class, bytes| {
+                cutter.take(letter, class, start + bytes.start..start + bytes.end);
+            });
+            cutter.end_all();
+            start = end;
+        }
         cutter.position
     }
 
@@ -119,7 +127,37 @@ struct Cutter<'a> {
     capital: Option<[usize; 3]>,
 }
 
+/// Whether a byte ends all words: ASCII that is in no name, and that no mark can follow.
+#[inline]
+fn is_plain_gap(text: &[u8], at: usize) -> bool {
+    let is_gap = text[at].is_ascii() && !text[at].is_ascii_alphanumeric() && text[at] != b'_';
+    is_gap && text.get(at + 1).is_none_or(u8::is_ascii)
+}
+
+/// The place behind the next such byte, or the end.
+fn piece_end(text: &[u8], start: usize) -> usize {
+    (start..text.len()).find(|at| is_plain_gap(text, *at)).map_or(text.len(), |at| at + 1)
+}
+
 impl Cutter<'_> {
+    /// Takes whole words of ASCII at once, from a place between words. Returns where it has stopped.
+    fn take_plain(&mut self, text: &str, mut start: usize) -> usize {
+        let bytes = text.as_bytes();
+        while self.out.analyser.split == Split::Words && start < bytes.len() {
+            let end =
+                start + bytes[start..].iter().take_while(|it| it.is_ascii_alphanumeric()).count();
+            if end < bytes.len() && !is_plain_gap(bytes, end) {
+                break;
+            }
+            if start < end {
+                self.out.give_text(&text[start..end], (self.position, start..end), Role::Main);
+                self.position = self.position.saturating_add(1);
+            }
+            start = bytes.len().min(end + 1);
+        }
+        start
+    }
+
     #[inline]
     fn take(&mut self, letter: char, class: Class, bytes: Range<usize>) {
         let (is_code, is_unspaced) =
@@ -221,19 +259,22 @@ struct Out<'a> {
 
 impl Out<'_> {
     fn give(&mut self, run: &Run, role: Role) {
+        self.give_text(&run.text, (run.position, run.bytes.clone()), role);
+    }
+
+    fn give_text(&mut self, raw: &str, (position, bytes): (u32, Range<usize>), role: Role) {
         let (Analyser { language, accents, .. }, form) = (self.analyser, &mut self.form);
         form.clear();
-        if run.text.is_ascii() && !language.has_dotless_i() {
-            form.push_str(&run.text);
+        if raw.is_ascii() && !language.has_dotless_i() {
+            form.push_str(raw);
             form.make_ascii_lowercase();
         } else {
-            form.push_str(&NFKC.normalize(&language.fold_case(&run.text)));
+            form.push_str(&NFKC.normalize(&language.fold_case(raw)));
         }
         let mut text = language.stem(&form[..form.floor_char_boundary(WORD_BYTES_MAX)]);
         if accents == Accents::Fold && !text.is_ascii() {
             text = without_accents(&text).into();
         }
-        let (position, bytes, is_extra) = (run.position, run.bytes.clone(), role == Role::Extra);
-        (self.visit)(Word { text: &text, position, bytes, is_extra });
+        (self.visit)(Word { text: &text, position, bytes, is_extra: role == Role::Extra });
     }
 }
