@@ -28,7 +28,9 @@ pub struct Counts {
     totals: (u64, u64),
     /// Rows in the order of their changes, with 1 for one that came and -1 for one that went.
     changes: Vec<(u32, i8)>,
-    /// The rows of each word, and how many of the changes that includes.
+    /// The older changes, which are forgotten.
+    forgotten: usize,
+    /// The rows of each word, and how many of all changes that includes.
     words: HashMap<Box<str>, (u64, usize)>,
 }
 
@@ -57,21 +59,21 @@ impl Counts {
 
     fn follow(&mut self, postings: &Postings, scope: &Arc<Bitmap>) {
         let known = self.scope.replace(Arc::clone(scope));
-        if known.as_ref().is_some_and(|known| Arc::ptr_eq(known, scope) || known == scope) {
+        if known.as_ref().is_some_and(|known| Arc::ptr_eq(known, scope)) {
             return;
         }
-        let room = (scope.len() / PROBE_ROWS).saturating_sub(self.changes.len());
-        let changed = known.map(|known| {
-            let words = known.words().iter().zip(scope.words()).map(|(was, is)| was ^ is);
-            Bitmap::from_words(words.collect(), scope.len())
-        });
-        let Some(changed) = changed.filter(|rows| rows.count_up_to(room).is_some()) else {
+        let most = scope.len() / PROBE_ROWS;
+        let Some(changed) = known.and_then(|known| changed(&known, scope, most)) else {
             self.totals = postings.totals_of(scope.iter());
             self.changes.clear();
             self.words.clear();
             return;
         };
-        for row in changed.iter() {
+        // No list is so long that more changes would be worth their probes.
+        if self.changes.len() > 2 * most {
+            self.forgotten += self.changes.drain(..self.changes.len() - most).len();
+        }
+        for row in changed {
             let ((rows, sum), (one, length)) = (self.totals, postings.totals_of([row].into_iter()));
             let has_come = scope.contains(row);
             self.totals =
@@ -81,7 +83,7 @@ impl Counts {
     }
 
     fn count(&mut self, postings: &Postings, word: &str, scope: &Bitmap) -> u64 {
-        let (known, now) = (self.words.get(word).copied(), self.changes.len());
+        let (known, now) = (self.words.get(word).copied(), self.forgotten + self.changes.len());
         if let Some((count, _)) = known.filter(|(_, included)| *included == now) {
             return count;
         }
@@ -89,8 +91,9 @@ impl Counts {
         let count = match known {
             Some((count, included)) if (now - included) * PROBE_ROWS < list.row_count => {
                 let (mut later, mut reader) =
-                    (self.changes[included..].to_vec(), Reader::new(list));
-                later.sort_unstable();
+                    (self.changes[included - self.forgotten..].to_vec(), Reader::new(list));
+                // Those of each scope ascend already, which this sort makes use of.
+                later.sort_by_key(|(row, _)| *row);
                 let listed = later.iter().filter(|(row, _)| reader.seek(*row) == *row);
                 count.wrapping_add_signed(listed.map(|(_, change)| i64::from(*change)).sum())
             }
@@ -104,4 +107,20 @@ impl Counts {
         }
         count
     }
+}
+
+/// The rows that only one of two sets has, unless they are more than `most`.
+fn changed(was: &Bitmap, is: &Bitmap, most: usize) -> Option<Vec<u32>> {
+    let mut rows = Vec::new();
+    for (first, (was, is)) in (0..).step_by(64).zip(was.words().iter().zip(is.words())) {
+        let mut bits = was ^ is;
+        while bits != 0 {
+            if rows.len() == most {
+                return None;
+            }
+            rows.push(first + bits.trailing_zeros());
+            bits &= bits - 1;
+        }
+    }
+    Some(rows)
 }

@@ -5,6 +5,7 @@
 
 mod conditions;
 mod corpus;
+mod counts;
 mod memory;
 mod ranking;
 mod sparse;
