@@ -5,6 +5,7 @@ mod codes;
 mod order;
 pub(crate) mod packed;
 mod signs;
+mod sums;
 pub(crate) mod tiles;
 mod transform;
 
@@ -17,6 +18,7 @@ use zerocopy::IntoBytes;
 pub use bits::{Levels, RECORDS_AT_ONCE};
 pub use codes::Facts;
 pub use signs::{Estimate, Way};
+pub use sums::{SUMS_AT_ONCE, WINDOW_SUMS};
 
 /// An instruction set with a kernel table of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,6 +118,8 @@ pub struct Kernels {
     pub(crate) estimates: Estimates,
     pub(crate) insert_sorted: unsafe fn(&mut [u64], u64) -> usize,
     pub(crate) at_most: unsafe fn(&[f32], f32, &mut [u64]),
+    pub(crate) add_products: sums::AddProducts,
+    pub(crate) clear_below: unsafe fn(&mut [[f64; SUMS_AT_ONCE]], f64) -> usize,
 }
 
 const _: () = assert!(

@@ -41,6 +41,8 @@ pub use comparer::Comparer;
 pub use kernels::packed::{
     PACKED_SPARE_BYTES, PACKED_TERMS_BYTES, PackedBits, PackedCodes, PackedQuery, PackedView,
 };
-pub use kernels::{Estimate, Facts, Isa, Kernels, Levels, RECORDS_AT_ONCE, Way};
+pub use kernels::{
+    Estimate, Facts, Isa, Kernels, Levels, RECORDS_AT_ONCE, SUMS_AT_ONCE, WINDOW_SUMS, Way,
+};
 pub use prefetch::{prefetch, prefetch_each, prefetch_far, prefetch_pages};
 pub use selection::{ISA_VARIABLE, SelectError, available, from_environment, kernels, select};

@@ -7,6 +7,7 @@ pub(crate) mod fastscan;
 pub(crate) mod order;
 pub(crate) mod packed;
 pub(crate) mod signs;
+pub(crate) mod sums;
 pub(crate) mod transform;
 
 use crate::kernels::{Isa, Kernel, Kernels};
@@ -47,6 +48,8 @@ pub(crate) static KERNELS: Kernels = Kernels {
     estimates: signs::estimates,
     insert_sorted: order::insert_sorted,
     at_most: order::at_most,
+    add_products: sums::add_products,
+    clear_below: sums::clear_below,
 };
 
 /// All call shapes of a pair kernel.

@@ -4,6 +4,7 @@ mod bits;
 mod codes;
 mod packed;
 mod signs;
+mod sums;
 mod transform;
 
 use super::*;

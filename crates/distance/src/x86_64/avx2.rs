@@ -13,6 +13,7 @@ mod fastscan;
 mod order;
 mod packed;
 pub(super) mod signs;
+mod sums;
 mod tiles;
 mod transform;
 
@@ -58,6 +59,8 @@ pub(super) const TABLE: Kernels = Kernels {
     estimates: signs::estimates,
     insert_sorted: order::insert_sorted,
     at_most: order::at_most,
+    add_products: sums::add_products,
+    clear_below: sums::clear_below,
 };
 
 pub(crate) fn is_detected() -> bool {

@@ -61,6 +61,8 @@ const TABLE: Kernels = Kernels {
     estimates: signs::estimates,
     insert_sorted: order::insert_sorted,
     at_most: order::at_most,
+    add_products: super::avx2::TABLE.add_products,
+    clear_below: super::avx2::TABLE.clear_below,
 };
 
 pub(crate) fn is_detected() -> bool {
