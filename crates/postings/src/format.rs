@@ -18,7 +18,7 @@ mod dictionary;
 mod list;
 mod writer;
 
-pub(crate) use block::{BLOCK_ROWS, Block, END, LAST, PLAIN_SPAN, Plain, read_positions};
+pub(crate) use block::{BLOCK_ROWS, Block, END, LAST, PLAIN_SPAN, read_positions};
 pub(crate) use dictionary::{Dictionary, Entries, first_bytes};
 pub(crate) use list::List;
 pub(crate) use writer::Writer;

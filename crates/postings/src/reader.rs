@@ -3,6 +3,9 @@
 use crate::format::{BLOCK_ROWS, Block, END, List, read_positions};
 use vicinal_types::Bitmap;
 
+/// More values of a block are unpacked faster all at once.
+const SINGLE_VALUES_MAX: u32 = 8;
+
 /// A place in a list. The rows that it is asked for never fall.
 pub(crate) struct Reader<'a> {
     pub(crate) list: List<'a>,
@@ -21,15 +24,15 @@ pub(crate) struct Reader<'a> {
 
 /// The rows that a probe has found.
 pub(crate) struct Probed {
-    /// Where each stands among those that were asked for, and in its block.
-    pub(crate) places: [[u8; 2]; BLOCK_ROWS],
+    /// Where each stands among those that were asked for.
+    pub(crate) places: [u8; BLOCK_ROWS],
     pub(crate) rows: [u32; BLOCK_ROWS],
     pub(crate) values: [u32; BLOCK_ROWS],
 }
 
 impl Default for Probed {
     fn default() -> Self {
-        Self { places: [[0; 2]; _], rows: [0; _], values: [0; _] }
+        Self { places: [0; _], rows: [0; _], values: [0; _] }
     }
 }
 
@@ -104,25 +107,36 @@ impl<'a> Reader<'a> {
         read_positions(self.list.positions(self.number), values, self.at, positions);
     }
 
-    /// Looks for up to 128 ascending rows, and returns how many it has. It takes no branch on that,
-    /// so the searches overlap.
+    /// Looks for up to 128 ascending rows, and returns how many it has. The searches take no branch on
+    /// that, so they overlap.
+    #[inline(never)]
     pub(crate) fn probe(&mut self, rows: &[u32], found: &mut Probed) -> usize {
-        let (mut place, mut count) = (0, 0);
+        let (mut place, mut count, mut places) = (0, 0, [0_u8; BLOCK_ROWS]);
         while let Some(&first) = rows.get(place) {
             if first >= self.end {
                 self.unpack(first);
             }
-            let before = count;
-            while let Some(&row) = rows.get(place).filter(|row| **row < self.end) {
-                let at = self.place_of(row);
-                found.places[count % BLOCK_ROWS] = [place, at].map(|it| it.to_le_bytes()[0]);
-                count += usize::from(self.rows[at] == row);
-                place += 1;
+            let mut had = 0_u64;
+            let start = place;
+            for (bit, row) in
+                rows[start..].iter().take(64).take_while(|row| **row < self.end).enumerate()
+            {
+                let at = self.place_of(*row);
+                places[bit] = at.to_le_bytes()[0];
+                had |= u64::from(self.rows[at] == *row) << bit;
+                place = start + bit + 1;
             }
-            for nth in before..count {
+            if had.count_ones() > SINGLE_VALUES_MAX {
                 self.unpack_values();
-                let at = usize::from(found.places[nth][1]);
-                (found.rows[nth], found.values[nth]) = (self.rows[at], self.values[at]);
+            }
+            while had != 0 {
+                let bit = had.trailing_zeros() as usize;
+                let (at, to) = (usize::from(places[bit]) % BLOCK_ROWS, count % BLOCK_ROWS);
+                found.places[to] = (start + bit).to_le_bytes()[0];
+                found.rows[to] = self.rows[at];
+                found.values[to] =
+                    if self.has_values { self.values[at] } else { self.block.value(at) };
+                (count, had) = (count + 1, had & (had - 1));
             }
         }
         count

@@ -63,3 +63,16 @@ pub(super) fn unpack(bytes: &[u8], at: usize, width: u8) -> u32 {
     };
     (word >> (bit % 8) & !u64::MAX.wrapping_shl(width.into())) as u32
 }
+
+/// One of the values of `BitPacker4x`. It deals them to four lanes, whose words of 32 bits alternate.
+#[inline]
+#[expect(clippy::cast_possible_truncation, reason = "the mask has at most 32 bits")]
+pub(super) fn unpack_of_four(bytes: &[u8], at: usize, width: u8) -> u32 {
+    let bit = (at / 4).wrapping_mul(width.into());
+    let word = |nth: usize| {
+        let word = bytes.as_chunks().0.get(4 * nth + at % 4);
+        word.map_or(0, |word| u64::from(u32::from_le_bytes(*word)))
+    };
+    let both = word(bit / 32) | word(bit / 32 + 1) << 32;
+    (both >> (bit % 32) & !u64::MAX.wrapping_shl(width.into())) as u32
+}

@@ -21,7 +21,7 @@
 //! |       | for each row, the count of its positions                    |
 //! |       | for each position, the step from the row's last one or 0    |
 
-use super::bits::{pack, packed_bytes, put_varint, take_varint, unpack, width_of};
+use super::bits::{pack, packed_bytes, put_varint, take_varint, unpack, unpack_of_four, width_of};
 use crate::unpacked::Unpacked;
 use bitpacking::{BitPacker, BitPacker4x};
 use std::ops::Range;
@@ -49,6 +49,14 @@ pub(crate) const PLAIN_SPAN: u32 = 28_672;
 
 /// The lower halves of the rows of a plain block, and its values.
 pub(crate) type Plain<'a> = (&'a [[u8; 2]; BLOCK_ROWS], &'a [[u8; 4]; BLOCK_ROWS]);
+
+/// The full block that these bytes begin with, if it is plain.
+#[inline]
+pub(super) fn plain(bytes: &[u8]) -> Option<Plain<'_>> {
+    let [PLAIN, rest @ ..] = bytes else { return None };
+    let (rows, values) = rest.split_at_checked(2 * BLOCK_ROWS)?;
+    Some((rows.as_chunks().0.first_chunk()?, values.as_chunks().0.first_chunk()?))
+}
 
 /// A block whose fields fit its bytes.
 #[derive(Clone, Copy, Default)]
@@ -98,12 +106,6 @@ impl<'a> Block<'a> {
         })
     }
 
-    #[inline]
-    pub(crate) fn plain(&self) -> Option<Plain<'a>> {
-        let (rows, values) = (self.gap_width == PLAIN).then_some((self.gaps, self.values))?;
-        Some((rows.as_chunks().0.first_chunk()?, values.as_chunks().0.first_chunk()?))
-    }
-
     /// Whether its unpacked rows ascend and lie close enough. Only those of a plain block can fail to.
     pub(super) fn is_in_order(&self, rows: &[u32; BLOCK_ROWS]) -> bool {
         self.gap_width != PLAIN
@@ -114,9 +116,9 @@ impl<'a> Block<'a> {
     /// Unpacks the rows, and fills the rest with [`END`].
     #[inline]
     pub(crate) fn rows(&self, rows: &mut [u32; BLOCK_ROWS]) {
-        if let Some((halves, _)) = self.plain() {
+        if self.gap_width == PLAIN {
             let first = self.after.unwrap_or(END).wrapping_add(1);
-            for (row, half) in rows.iter_mut().zip(halves) {
+            for (row, half) in rows.iter_mut().zip(self.gaps[..2 * BLOCK_ROWS].as_chunks().0) {
                 *row = first.wrapping_add(
                     u32::from(u16::from_le_bytes(*half)).wrapping_sub(first) & 0xffff,
                 );
@@ -138,6 +140,17 @@ impl<'a> Block<'a> {
             *row = last;
         }
         rows[self.row_count..].fill(END);
+    }
+
+    /// One value, without unpacking the others.
+    #[inline]
+    pub(crate) fn value(&self, at: usize) -> u32 {
+        let rest = if self.row_count == BLOCK_ROWS {
+            unpack_of_four(self.values, at, self.value_width)
+        } else {
+            unpack(self.values, at, self.value_width)
+        };
+        rest.wrapping_add(self.base).wrapping_shl(self.shift.into())
     }
 
     #[inline]

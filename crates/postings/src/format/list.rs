@@ -9,9 +9,7 @@
 //! |  4 a block | its offset among the list's positions                      |
 //! |            | the blocks                                                 |
 
-use vicinal_distance::prefetch;
-
-use super::block::{BLOCK_ROWS, Block, LAST};
+use super::block::{BLOCK_ROWS, Block, LAST, Plain, plain};
 use crate::bound::Bound;
 
 const BOUND_BYTES: usize = 16;
@@ -95,14 +93,11 @@ impl<'a> List<'a> {
         Block::decode(self.blocks.get(self.offset(block)..)?, left.min(BLOCK_ROWS), after)
     }
 
-    /// Asks for the bytes of a block, which is about to be read.
+    /// A block, if it is plain.
     #[inline]
-    pub(crate) fn prefetch(&self, block: usize) {
-        if block + 1 < self.block_count() {
-            prefetch(
-                self.blocks.get(self.offset(block)..self.offset(block + 1)).unwrap_or_default(),
-            );
-        }
+    pub(crate) fn plain(&self, block: usize) -> Option<Plain<'a>> {
+        let is_full = block < self.row_count / BLOCK_ROWS;
+        is_full.then(|| plain(self.blocks.get(self.offset(block)..)?)).flatten()
     }
 
     pub(crate) fn positions(&self, block: usize) -> &'a [u8] {

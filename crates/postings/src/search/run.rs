@@ -9,7 +9,10 @@ use crate::format::{LAST, List};
 use crate::postings::Postings;
 use crate::reader::{Probed, next_of};
 use crate::score::{Scorer, Summands};
-use vicinal_types::Stopped;
+use vicinal_types::{Bitmap, Stopped};
+
+/// The words of a bitmap by which its share of rows is estimated.
+const SAMPLED_WORDS: usize = 16;
 
 /// The sum of a row that no list has had yet. No addition of a summand gives it.
 pub(super) const UNTOUCHED: f64 = -0.0;
@@ -17,6 +20,8 @@ pub(super) const UNTOUCHED: f64 = -0.0;
 pub(super) struct Run<'a> {
     pub(super) search: Search<'a>,
     pub(super) row_count: u32,
+    /// About one in so many rows passes.
+    pub(super) passing_one_in: usize,
     scorer: Scorer<'a>,
     pub(super) terms: Vec<Term<'a>>,
     pub(super) phrases: Vec<PhraseTest<'a>>,
@@ -46,11 +51,25 @@ impl<'a> Run<'a> {
         let (row_count, best) = (postings.row_count(), Best::new(search));
         assert!(search.passing.is_none_or(|set| set.len() == row_count as usize), "the same rows");
         let (terms, phrases, candidates, spare, probed, room) = Default::default();
-        Self { search, row_count, scorer, terms, phrases, best, candidates, spare, probed, room }
+        let passing_one_in = search.passing.map_or(1, one_in);
+        Self {
+            search,
+            row_count,
+            passing_one_in,
+            scorer,
+            terms,
+            phrases,
+            best,
+            candidates,
+            spare,
+            probed,
+            room,
+        }
     }
 
     pub(super) fn add(&mut self, list: List<'a>, weight: f32) -> &mut Term<'a> {
-        self.terms.push_mut(Term::new(list, self.scorer, weight))
+        let only = self.search.passing.filter(|_| self.passing_one_in > 1);
+        self.terms.push_mut(Term { only, ..Term::new(list, self.scorer, weight) })
     }
 
     pub(super) fn finish(mut self) -> Result<Found, Stopped> {
@@ -156,4 +175,11 @@ impl<'a> Run<'a> {
         }
         self.judge(&probes)
     }
+}
+
+/// The set has about one in so many rows.
+fn one_in(set: &Bitmap) -> usize {
+    let sample = set.words().iter().step_by(set.words().len() / SAMPLED_WORDS + 1);
+    let rows = set.len().min(64 * sample.len());
+    (rows / sample.map(|word| word.count_ones() as usize).sum::<usize>().max(1)).max(1)
 }

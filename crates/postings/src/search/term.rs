@@ -5,6 +5,7 @@ use crate::format::{BLOCK_ROWS, END, List};
 use crate::reader::{Probed, Reader};
 use crate::score::{Scorer, Summands, greater};
 use std::ops::Range;
+use vicinal_types::Bitmap;
 
 /// The bound of more blocks than this is hardly below that of their list.
 const BOUNDED_BLOCKS_MAX: usize = 16;
@@ -18,6 +19,8 @@ pub(super) struct Term<'a> {
     pub(super) is_required: bool,
     /// Whether it takes something off any row.
     pub(super) can_lower: bool,
+    /// Other rows are left out before they are scored. None if most pass.
+    pub(super) only: Option<&'a Bitmap>,
 }
 
 impl<'a> Term<'a> {
@@ -28,7 +31,7 @@ impl<'a> Term<'a> {
             scorer.rough_bound(reader.rows_below(END).1)
         });
         let (most, can_lower) = (scorer.most(weight, bound), scorer.most(-weight, bound) > 0.0);
-        Self { reader, scorer, weight, most, is_required: false, can_lower }
+        Self { reader, scorer, weight, most, is_required: false, can_lower, only: None }
     }
 
     pub(super) fn row_count(&self) -> usize {
@@ -68,9 +71,12 @@ impl<'a> Term<'a> {
             let block = self.reader.skip_to(next);
             if (needed <= 0.0 || self.most_of(block) >= needed) && self.reader.seek(next) < rows.end
             {
-                let (found, values) = self.reader.rows_below(rows.end);
-                self.scorer.summands(self.weight, (found, values), room);
-                visit(found, &room.all[..found.len()]);
+                let (mut listed, mut kept) = (self.reader.rows_below(rows.end), None);
+                if let Some(only) = self.only {
+                    listed = those_in(only, listed, kept.insert([[0; _]; 2]));
+                }
+                self.scorer.summands(self.weight, listed, room);
+                visit(listed.0, &room.all[..listed.0.len()]);
             }
             next = self.reader.list.last_row(block) + 1;
         }
@@ -87,7 +93,7 @@ impl<'a> Term<'a> {
         for first in (0..rows.len()).step_by(BLOCK_ROWS) {
             let count = self.reader.probe(&rows[first..rows.len().min(first + BLOCK_ROWS)], found);
             self.scorer.summands(self.weight, (&found.rows[..count], &found.values[..count]), room);
-            for ([place, _], summand) in found.places[..count].iter().zip(&room.all) {
+            for (place, summand) in found.places[..count].iter().zip(&room.all) {
                 let at = first + usize::from(*place);
                 sums[at] += summand;
                 if self.is_required {
@@ -109,4 +115,18 @@ impl<'a> Term<'a> {
             .bound(Some(block))
             .map_or(self.most, |bound| self.scorer.most(self.weight, bound))
     }
+}
+
+/// The rows of a block that a set has, with their values. It takes no branch on that.
+fn those_in<'a>(
+    set: &Bitmap,
+    (rows, values): (&[u32], &[u32]),
+    [kept_rows, kept_values]: &'a mut [[u32; BLOCK_ROWS]; 2],
+) -> (&'a [u32], &'a [u32]) {
+    let mut count = 0;
+    for (row, value) in rows.iter().zip(values) {
+        (kept_rows[count % BLOCK_ROWS], kept_values[count % BLOCK_ROWS]) = (*row, *value);
+        count += usize::from(set.contains(*row));
+    }
+    (&kept_rows[..count], &kept_values[..count])
 }

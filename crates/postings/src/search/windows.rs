@@ -18,6 +18,9 @@ const MERGED_MAX: usize = 4;
 /// A window of merged lists is widened until it has about so many of their rows.
 const MERGED_ROWS: usize = 256;
 
+/// Where few rows pass, it is up to so many times as wide. Wider ones gained nothing.
+const WIDENING_MAX: usize = 4;
+
 /// A candidate costs as much as reading so many rows of a list.
 const CANDIDATE_COST: usize = 8;
 
@@ -96,7 +99,8 @@ impl Run<'_> {
             }
             left -= term.row_count();
             let middle = candidates.rows.len();
-            let mut again = Term::new(term.reader.list, term.scorer, term.weight);
+            let mut again =
+                Term { only: term.only, ..Term::new(term.reader.list, term.scorer, term.weight) };
             again.read((&(0..END), 0.0), room, |rows, sums| candidates.extend(rows, sums));
             candidates.merge_at(middle, &mut self.spare);
             if let Some(passing) = search.passing {
@@ -125,7 +129,7 @@ impl Run<'_> {
         let wide = if leading.len() > MERGED_MAX {
             0
         } else {
-            MERGED_ROWS * self.row_count as usize / listed
+            MERGED_ROWS * self.passing_one_in.min(WIDENING_MAX) * self.row_count as usize / listed
         };
         let width = u32::try_from(wide).unwrap_or(END).max(WINDOW_ROWS);
         Some(start..(start.saturating_add(width) / WINDOW_ROWS * WINDOW_ROWS).min(self.row_count))
