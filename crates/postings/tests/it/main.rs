@@ -5,6 +5,8 @@
 
 mod conditions;
 mod corpus;
+mod counts;
+mod memory;
 mod ranking;
 mod sparse;
 mod stored;
