@@ -63,10 +63,11 @@ export class Visit {
     const { page } = this;
     for (const event of ["console", "pageerror", "dialog", "request"]) page.removeAllListeners(event);
     await page.unrouteAll({ behavior: "ignoreErrors" });
-    if (page.url().startsWith(this.origin)) await page.evaluate(() => localStorage.clear());
-    // The page leaves by itself, so that Chromium keeps its process.
-    await page.evaluate(() => void setTimeout(() => location.replace("about:blank")));
-    await page.waitForURL("about:blank");
+    if (page.url().startsWith(this.origin)) {
+      // The page leaves by itself, so that Chromium keeps its process.
+      await page.evaluate(() => void [localStorage.clear(), setTimeout(() => location.replace("about:blank"))]);
+      await page.waitForURL("about:blank");
+    }
     await page.context().clearCookies();
   }
 
@@ -146,7 +147,7 @@ export class Visit {
     for (const colorScheme of /** @type {const} */ (["light", "dark"])) {
       await page.emulateMedia({ colorScheme });
       // Only colours differ in the dark.
-      const options = { resultTypes: ["violations"], ...(colorScheme === "dark" && { runOnly: ["color-contrast", "link-in-text-block"] }) };
+      const options = { resultTypes: ["violations"], preload: false, selectors: false, ...(colorScheme === "dark" && { runOnly: ["color-contrast", "link-in-text-block"] }) };
       /** @type {import("axe-core").Result[]} */
       const violations = await page.evaluate(`axe.run(${JSON.stringify(options)}).then((result) => result.violations)`);
       this.faults.push(...violations.map(({ id, nodes }) => `axe, ${name}, ${colorScheme}: ${id}: ${nodes[0].html.slice(0, 200)} ${nodes[0].failureSummary}`));

@@ -3,7 +3,7 @@
 import { useLoad } from "./lib/load.js";
 import { useRoute } from "./lib/route.js";
 import { may, whoAmI } from "./lib/session.js";
-import { html, render, useEffect, useErrorBoundary, useRef } from "./lib/view.js";
+import { html, render, useErrorBoundary, useLayoutEffect, useRef } from "./lib/view.js";
 import { Access } from "./pages/access.js";
 import { Browser } from "./pages/browser.js";
 import { WithCollection } from "./pages/collection.js";
@@ -35,7 +35,7 @@ const CALLER_EVERY_MS = 30_000;
 function Console() {
   const session = useLoad(whoAmI, [], CALLER_EVERY_MS);
   const wasSignedIn = useRef(false);
-  useEffect(() => {
+  useLayoutEffect(() => {
     addEventListener("caller", session.reload);
     return () => removeEventListener("caller", session.reload);
   }, []);
@@ -52,7 +52,7 @@ function Frame({ caller }) {
   const allowed = PAGES.filter(({ isForAdmins }) => !isForAdmins || may(caller, "admin"));
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   const lastPage = useRef(page);
-  useEffect(() => {
+  useLayoutEffect(() => {
     document.title = [entry?.title, query.c, "Vicinal"].filter(Boolean).join(" · ");
     if (lastPage.current !== page) {
       main.current?.focus({ preventScroll: true });

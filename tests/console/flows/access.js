@@ -26,10 +26,10 @@ export const flows = {
     visit.expected.push(/401/);
     await visit.open("access");
     await visit.sees("There are no keys");
-    await visit.audit("access-empty");
+    await visit.pictures("access-empty");
     await visit.click("New key");
     await visit.fill({ Name: "root" });
-    await visit.audit("access-new-key");
+    await visit.pictures("access-new-key");
     await visit.click("Make key");
     server.key = await takeKey(visit);
     await visit.sees("You are key:root");

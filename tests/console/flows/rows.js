@@ -1,7 +1,7 @@
 // Changing rows, the keyboard, and what an untidy day brings.
 
 import assert from "node:assert/strict";
-import { Server, until } from "../servers.js";
+import { Server } from "../servers.js";
 
 const LARGEST = "9223372036854775807";
 const DOCUMENT = '{"2":9007199254740993,"1":[18446744073709551615,"}\\"]"],"__proto__":{}}';
@@ -84,14 +84,17 @@ export const flows = {
       for (const key of keys) await page.keyboard.press(key);
     };
     /** @param {string} name */
-    const tabTo = (name) =>
-      until(`the focus on ${name}`, async () => {
+    const tabTo = async (name) => {
+      for (let stops = 0; stops < 40; stops++) {
         await press("Tab");
-        return page.evaluate((name) => {
+        const label = await page.evaluate(() => {
           const focused = /** @type {HTMLInputElement} */ (document.activeElement);
-          return (focused.labels?.[0] ?? focused).textContent === name;
-        }, name);
-      });
+          return (focused.labels?.[0] ?? focused).textContent;
+        });
+        if (label === name) return;
+      }
+      assert.fail(`the tab key does not reach ${name}`);
+    };
     await visit.open("overview");
     await visit.sees("Collections");
     await press("?");
@@ -115,6 +118,7 @@ export const flows = {
     await visit.sees("Similar rows");
     await tabTo("Edit");
     await press("Enter");
+    await visit.sees("Edit row 2");
     await tabTo("stock");
     await page.keyboard.type("12");
     await press("Enter");
@@ -185,7 +189,7 @@ export const flows = {
       await visit.click(page);
       await visit.sees(page, "h1");
       await visit.sees("the server cannot be reached", "[role=alert]");
-      if (page === "Overview") await visit.audit("overview-stopped");
+      if (page === "Overview") await visit.pictures("overview-stopped");
     }
     await server.start();
     await visit.sees("The cluster is whole");

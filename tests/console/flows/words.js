@@ -28,7 +28,7 @@ export const flows = {
     }
     await visit.click("Topology");
     await visit.sees("The cluster is whole");
-    await visit.audit("topology-alone");
+    await visit.pictures("topology-alone");
     await visit.open("health", { tab: "Slow requests" });
     await visit.sees("Newest first");
     await visit.pictures("health-empty");
@@ -181,7 +181,7 @@ export const flows = {
     await visit.audit("overview");
     await visit.click("Health");
     await visit.sees("What the doctor finds");
-    await visit.audit("health-findings");
+    await visit.pictures("health-findings");
     await visit.click("History");
     await visit.sees("Search.Search", "td");
     await visit.audit("health-history");

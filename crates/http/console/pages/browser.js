@@ -5,7 +5,7 @@ import { count, counted } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { change, linkWith } from "../lib/route.js";
 import { may } from "../lib/session.js";
-import { html, useEffect, useState } from "../lib/view.js";
+import { html, useLayoutEffect, useState } from "../lib/view.js";
 import { Empty, Problem, shown } from "../parts/basics.js";
 import { FilterField } from "../parts/filter.js";
 import { brief, briefId, isNumber } from "../parts/values.js";
@@ -27,7 +27,7 @@ export function Browser(props) {
   const [isSmall] = useState(described.rows <= SORTED_ROWS_MAX);
   const order = query.order ?? (isSmall ? "id" : undefined);
   const [draft, setDraft] = useState(filter ?? "");
-  useEffect(() => setDraft(filter ?? ""), [filter]);
+  useLayoutEffect(() => setDraft(filter ?? ""), [filter]);
   // The pages that lead to the present one. They belong to one filter and order.
   const question = JSON.stringify([filter, order, descending]);
   const [trail, setTrail] = useState({ question, pages: /** @type {{ cursor: string, skipped: number }[]} */ ([]) });

@@ -43,6 +43,9 @@ export function FlameGraph({ nodeId }) {
 /** @param {string} name */
 const isOurs = (name) => /^<?vicinal/.test(name);
 
+/** The last two parts of a function's path. @param {string} name */
+const labelOf = (name) => name.replace(/::\{\{closure\}\}| as [\w:]+|<[\w,]+>|[<>]/g, "").split("::").slice(-2).join("::");
+
 /** Leaves out the runtime's frames above Vicinal's own, which would fill the screen. @param {string[]} names */
 function shortened(names) {
   const last = names.findLastIndex(isOurs);
@@ -83,7 +86,7 @@ function Graph({ profile, isWhole }) {
   const draw = (frame) => html`<div key=${frame.name} style=${{ width: frame === top ? "100%" : `${(100 * frame.value) / (frame.parent?.value ?? 1)}%` }}>
     <button type="button" class=${isOurs(frame.name) ? "ours" : ""} tabindex=${frame === top ? 0 : -1} title=${frame.name}
       onClick=${() => setTop(frame === top ? (frame.parent ?? root) : frame)} onFocus=${() => point(frame)} onPointerEnter=${() => point(frame)}>
-      ${frame.name.split("::").slice(-2).join("::")}
+      ${labelOf(frame.name)}
     </button>
     <div>${[...frame.calls.values()].filter(({ value }) => value >= SHARE_MIN * top.value).sort((a, b) => b.value - a.value).map(draw)}</div>
   </div>`;

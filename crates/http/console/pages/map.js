@@ -6,7 +6,7 @@ import { count, counted } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { change, link } from "../lib/route.js";
 import { may } from "../lib/session.js";
-import { html, useEffect, useMemo, useState } from "../lib/view.js";
+import { html, useEffect, useLayoutEffect, useMemo, useState } from "../lib/view.js";
 import { Check, Choice, Empty, Problem, shown, warnings } from "../parts/basics.js";
 import { FilterField } from "../parts/filter.js";
 import { brief, briefId, tellingColumns } from "../parts/values.js";
@@ -21,7 +21,7 @@ const PAUSE_MS = 60;
 export function MapPage(props) {
   const { caller, place, described, query } = props;
   const [draft, setDraft] = useState(query.filter ?? "");
-  useEffect(() => setDraft(query.filter ?? ""), [query.filter]);
+  useLayoutEffect(() => setDraft(query.filter ?? ""), [query.filter]);
   const vectors = vectorNames(described);
   const colourable = described.spec.columns.filter(({ name }) => !/^(array|json)/.test(described.types[name])).map(({ name }) => name);
   const request = {

@@ -4,7 +4,7 @@ import { send } from "../lib/api.js";
 import { hasVectors, isVector, neededVector, textIndexes } from "../lib/catalogue.js";
 import { useLoad } from "../lib/load.js";
 import { change, linkWith } from "../lib/route.js";
-import { html, useEffect, useState } from "../lib/view.js";
+import { html, useLayoutEffect, useState } from "../lib/view.js";
 import { Check, Choice, Empty, Field, Fold, shown } from "../parts/basics.js";
 import { FilterField } from "../parts/filter.js";
 import { brief, tellingColumns } from "../parts/values.js";
@@ -81,7 +81,7 @@ function numberOf(name, text) {
 /** @param {CollectionPage & { asked: Record<string, string>, onAsk: (query: Query) => void }} props */
 function Question({ place, described, asked, onAsk }) {
   const [draft, setDraft] = useState(asked);
-  useEffect(() => setDraft(asked), [JSON.stringify(asked)]);
+  useLayoutEffect(() => setDraft(asked), [JSON.stringify(asked)]);
   const set = (/** @type {Record<string, string>} */ changes) => setDraft((last) => ({ ...last, ...changes }));
   /** @param {string} key */
   const bind = (key) => ({ value: draft[key], onValue: (/** @type {string} */ value) => set({ [key]: value }) });

@@ -2,7 +2,7 @@
 
 import { useAction } from "../lib/load.js";
 import { signIn } from "../lib/session.js";
-import { html, useEffect, useRef, useState } from "../lib/view.js";
+import { html, useLayoutEffect, useRef, useState } from "../lib/view.js";
 import { Field, Problem, Switch, warnings } from "../parts/basics.js";
 import { formOf } from "../parts/dialog.js";
 
@@ -11,7 +11,7 @@ export function SignIn({ hasEnded }) {
   const [way, setWay] = useState("Password");
   const form = useRef(/** @type {HTMLFormElement | null} */ (null));
   const action = useAction();
-  useEffect(() => {
+  useLayoutEffect(() => {
     document.title = "Sign in · Vicinal";
     form.current?.querySelector("input")?.focus();
   }, [way]);
