@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import * as access from "./flows/access.js";
 import * as cluster from "./flows/cluster.js";
 import * as guards from "./flows/guards.js";
+import * as health from "./flows/health.js";
 import * as rows from "./flows/rows.js";
 import * as words from "./flows/words.js";
 import { launch, openTab, Visit } from "./visit.js";
@@ -11,8 +12,8 @@ import { launch, openTab, Visit } from "./visit.js";
 /** @typedef {import("./servers.js").Server} Server */
 /** @typedef {Record<string, (visit: Visit, ...servers: Server[]) => Promise<string | void>>} Flows a flow may return what it has measured */
 
-/** @type {Record<string, { start: () => Promise<Server[]>, flows: Flows }>} */
-const FILES = { words, rows, access, guards, cluster };
+/** The longest first. @type {Record<string, { start: () => Promise<Server[]>, flows: Flows }>} */
+const FILES = { words, rows, health, access, cluster, guards };
 
 const wanted = process.argv[3] ?? "";
 const seconds = (/** @type {number} */ since) => `${((performance.now() - since) / 1000).toFixed(1)} s`;

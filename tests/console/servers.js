@@ -29,6 +29,10 @@ export async function until(what, ask) {
   throw new Error(`waited in vain for ${what}`);
 }
 
+/** Runs a curl command that a page shows. @param {string} command */
+export const runCommand = async (command) =>
+  JSON.parse((await promisify(execFile)("bash", ["-c", command], { env: { PATH: process.env.PATH } })).stdout);
+
 export class Server {
   origin = "";
   address = "";

@@ -1,48 +1,15 @@
-// A newcomer's way: an empty server, the demo's words, and every page with them.
+// A newcomer's way: the demo's words, and every page with them.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
-import { Server, until } from "../servers.js";
+import { runCommand, Server, until } from "../servers.js";
 
 const c = "words";
 const MONSOON = "6476";
 
-/** Runs a curl command that a page shows. @param {string} command */
-const run = async (command) => JSON.parse((await promisify(execFile)("bash", ["-c", command], { env: { PATH: process.env.PATH } })).stdout);
-
-// With this threshold, a batch of the demo's words is a slow request on any machine.
-export const start = async () => [await new Server().start({ SLOW__THRESHOLD_MS: "1" })];
+export const start = async () => [await new Server().start()];
 
 /** @type {import("../run.js").Flows} */
 export const flows = {
-  async "an empty server explains itself on every page"(visit, server) {
-    await visit.page.goto(`${visit.origin}/console`);
-    await visit.sees("This server has no collections yet");
-    await visit.audit("overview-empty");
-    for (const page of ["Browser", "Playground", "Map", "Indexes"]) {
-      await visit.click(page);
-      await visit.sees(page, "h1");
-      await visit.sees("Load the demo's words");
-      await visit.pictures(`${page.toLowerCase()}-empty`);
-    }
-    await visit.click("Topology");
-    await visit.sees("The cluster is whole");
-    await visit.pictures("topology-alone");
-    await visit.open("health", { tab: "Slow requests" });
-    await visit.sees("Newest first");
-    await visit.pictures("health-empty");
-    await visit.click("Overview");
-    await run(await visit.page.locator(".welcome pre").innerText());
-    const texts = { Browser: "has no rows", Playground: "no rows to search", Map: "no vectors to draw", Indexes: "No segments" };
-    for (const [page, text] of Object.entries(texts)) {
-      await visit.open(page.toLowerCase(), { c: "docs" });
-      await visit.sees(text);
-      await visit.pictures(`${page.toLowerCase()}-no-rows`);
-    }
-    await server.ask("docs", {}, "DELETE");
-  },
-
   async "the demo's words load, also after a failed batch"(visit, server) {
     visit.expected.push(/ERR_FAILED.*upsert/);
     await visit.page.route("**/upsert", (route) => route.abort(), { times: 1 });
@@ -131,7 +98,7 @@ export const flows = {
     const right = shown.filter((id) => exact.includes(id)).length;
     await visit.sees(`${right} of 100`);
     const command = await visit.page.getByLabel("The request").innerText();
-    assert.equal(idsOf(await run(command))[0], found[0]);
+    assert.equal(idsOf(await runCommand(command))[0], found[0]);
     await visit.click("Python");
     await visit.sees(`collection.get([${MONSOON}]`);
     await visit.click("TypeScript");
@@ -170,40 +137,5 @@ export const flows = {
     // It may have ended by itself.
     await server.call("Trials.CancelTrial", { collection: c }).catch((error) => assert.match(error.message, / 40\d /));
     await visit.sees(/^(ended|won|lost)$/);
-  },
-
-  async "overview and health show the load"(visit, server) {
-    await visit.open("overview");
-    await visit.sees("10,000", "td");
-    // The tile has the searches of the last minute.
-    await server.ask("words/search", { id: MONSOON });
-    await visit.sees(/median \d/);
-    await visit.audit("overview");
-    await visit.click("Health");
-    await visit.sees("What the doctor finds");
-    await visit.pictures("health-findings");
-    await visit.click("History");
-    await visit.sees("Search.Search", "td");
-    await visit.audit("health-history");
-    await visit.click("1 day");
-    await visit.sees(/^\d\d-\d\d \d\d:\d\d$/, ".plot");
-    await visit.click("Slow requests");
-    await visit.sees("Caller");
-    await visit.audit("health-slow");
-    await visit.click("Jobs");
-    await visit.sees("Threads");
-    await visit.audit("health-jobs");
-    await visit.click("Flame graph");
-    await visit.fill({ Seconds: "1 s" });
-    await until("a profile with samples", async () => {
-      // The form ignores this while it samples.
-      await visit.page.evaluate(() => void (document.querySelector(".flames") ?? document.forms[0].requestSubmit()));
-      await server.ask("words/search", { id: MONSOON, exact: true, filter: `gloss matches 'a.*${Math.random()}'` });
-      return visit.page.locator(".flames").count();
-    });
-    await visit.audit("health-flames");
-    await visit.page.locator(".flames button").first().press("ArrowDown");
-    await visit.page.keyboard.press("Enter");
-    await visit.click("Show all");
   },
 };
