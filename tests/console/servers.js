@@ -21,8 +21,8 @@ process.on("exit", () => {
 
 /** Asks until there is an answer. @template T @param {string} what @param {() => T | Promise<T>} ask
  * @returns {Promise<NonNullable<T>>} */
-export async function until(what, ask) {
-  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await new Promise((done) => setTimeout(done, 100))) {
+export async function until(what, ask, patienceMs = PATIENCE_MS) {
+  for (const end = Date.now() + patienceMs; Date.now() < end; await new Promise((done) => setTimeout(done, 100))) {
     const answer = await ask();
     if (answer) return answer;
   }

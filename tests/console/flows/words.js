@@ -1,7 +1,7 @@
 // A newcomer's way: the demo's words, and every page with them.
 
 import assert from "node:assert/strict";
-import { runCommand, Server, until } from "../servers.js";
+import { PATIENCE_MS, runCommand, Server, until } from "../servers.js";
 
 const c = "words";
 const MONSOON = "6476";
@@ -58,7 +58,8 @@ export const flows = {
   },
 
   async "the playground searches by words, by a row and by both"(visit, server) {
-    await until("the index", async () => (await server.ask(c, {}, "GET")).fully_indexed);
+    // It is built at low priority, so other tests on the same cores hold it up.
+    await until("the index", async () => (await server.ask(c, {}, "GET")).fully_indexed, 4 * PATIENCE_MS);
     await visit.open("playground", { c });
     await visit.sees("Rows like");
     await visit.picture("playground-unasked");
