@@ -28,7 +28,8 @@ server:
   # 0 to 86,400,000.
   shutdown_grace_ms: 30000
   # The age at which a connection is asked to leave, so that its client certificate
-  # is checked again. Requests in flight finish. 0: never. At most 86,400,000.
+  # is checked again. Requests in flight finish. At most 86,400,000.
+  # 0: never, but after a minute for a connection with a certificate on the HTTP port.
   connection_age_ms: 0
   # TLS. The files are PEM. They are read again every 10 seconds and on SIGHUP.
   # A path may start with $CREDENTIALS_DIRECTORY, which systemd sets.

@@ -73,7 +73,7 @@ def answered(http: str) -> int:
     """The searches that have succeeded. h2load does not read the status of gRPC."""
     with urllib.request.urlopen(f"http://{http}/metrics") as answer:
         lines = answer.read().decode().splitlines()
-    marks = ["vicinal_requests_total{", '"Search.Search"', '"OK"']
+    marks = ["vicinal_client_requests_total{", '"Search.Search"', '"OK"']
     return sum(int(line.split()[-1]) for line in lines if all(mark in line for mark in marks))
 
 

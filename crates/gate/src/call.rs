@@ -74,8 +74,10 @@ impl Call {
         if record.collection.get().is_none() && record.forwarded.is_none() {
             found.admit(self.context.charge.bytes())?;
         }
-        let collection = record.collection.get_or_init(|| Arc::clone(found.info()));
-        tracing::Span::current().record("collection", collection.spec.name.as_str());
+        record.collection.get_or_init(|| {
+            tracing::Span::current().record("collection", found.spec.name.as_str());
+            Arc::clone(found.info())
+        });
         Ok(found)
     }
 

@@ -1,5 +1,6 @@
 //! Adds up the rows of several stages.
 
+use std::collections::HashMap;
 use std::f64::consts::PI;
 
 use vicinal_types::Metric;
@@ -8,24 +9,25 @@ use super::forest::{Action, Checked};
 use super::format::Row;
 use crate::request::trees::FuseMethod;
 
-/// All rows of the inputs with their sums, by id. The rows of an input come best first.
+/// All rows of the inputs with their sums. The rows of an input come best first.
 #[expect(clippy::cast_possible_truncation, reason = "a score is its sum, rounded to f32")]
 pub(super) fn fuse<'a>(
     method: FuseMethod,
     inputs: impl Iterator<Item = (&'a Checked, &'a [Row])>,
 ) -> Vec<Row> {
-    let mut all = Vec::new();
+    let inputs = Vec::from_iter(inputs);
+    let count = inputs.iter().map(|(_, rows)| rows.len()).sum();
+    let (mut places, mut sums) = (HashMap::with_capacity(count), Vec::with_capacity(count));
     for (stage, rows) in inputs {
-        let values = comparable(method, stage, rows).into_iter();
-        all.extend(rows.iter().zip(values.map(|value| f64::from(stage.weight) * value)));
+        for (row, value) in rows.iter().zip(comparable(method, stage, rows)) {
+            let at = *places.entry(&row.id).or_insert(sums.len());
+            if at == sums.len() {
+                sums.push((row, 0.0));
+            }
+            sums[at].1 += f64::from(stage.weight) * value;
+        }
     }
-    // It is stable, so a row's values are added in the order of the inputs.
-    all.sort_by(|(a, _), (b, _)| a.id.cmp(&b.id));
-    let sum = |same: &[(&Row, f64)]| {
-        let sum = same.iter().fold(0.0, |sum, (_, value)| sum + value);
-        Row::new(same[0].0.id.clone(), sum as f32, same[0].0.place)
-    };
-    all.chunk_by(|(a, _), (b, _)| a.id == b.id).map(sum).collect()
+    sums.into_iter().map(|(row, sum)| Row::new(row.id.clone(), sum as f32, row.place)).collect()
 }
 
 fn comparable(method: FuseMethod, stage: &Checked, rows: &[Row]) -> Vec<f64> {

@@ -38,8 +38,11 @@ pub(super) async fn describe(inside: &Inside, target: &Target) -> Result<Value, 
         {
             example = Some((if kind == "string" { *count } else { 0 }, filter(&name, kind, value)));
         }
-        let common = Value::from_iter(common.into_iter().map(|(value, _)| value));
-        json!({ "name": name, "type": kind, "nullable": declared["nullable"], "common_values": common })
+        let repeats = common.first().is_some_and(|(_, count)| *count > 1);
+        let (key, count) =
+            if repeats { ("common_values", VALUES_MAX) } else { ("example_values", 2) };
+        let values = Value::from_iter(common.into_iter().take(count).map(|(value, _)| value));
+        json!({ "name": name, "type": kind, "nullable": declared["nullable"], key: values })
     };
     let columns: Value = list(&spec["columns"]).map(column).collect();
     let vectors = list(&spec["vectors"]).chain(list(&spec["sparse"]["columns"]));
@@ -66,7 +69,7 @@ fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
-/// The most common values or items of a column, each with its count.
+/// The values or items of a column with their counts, the most common first.
 fn common_values(page: &Value, name: &str) -> Vec<(Value, usize)> {
     let cells = list(&page["rows"]).map(|row| &row[name]);
     let values =
@@ -80,7 +83,6 @@ fn common_values(page: &Value, name: &str) -> Vec<(Value, usize)> {
     }
     let mut common: Vec<_> = counts.into_values().collect();
     common.sort_by_key(|(_, count)| Reverse(*count));
-    common.truncate(VALUES_MAX);
     common
 }
 

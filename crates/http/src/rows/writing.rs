@@ -18,7 +18,7 @@ use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::value::Kind;
 use vicinal_api::v1::vectors::Data;
 use vicinal_filter::print_timestamp;
-use vicinal_types::{ArrayItem, Column, ColumnType, IdType, ScalarType, Schema};
+use vicinal_types::{ArrayItem, Column, ColumnType, ScalarType, Schema};
 
 /// The type of `id` and of each column, by name.
 pub(crate) type Types = BTreeMap<String, String>;
@@ -98,13 +98,6 @@ pub(crate) fn types_of(schema: &Schema, is_shown: impl Fn(&str) -> bool) -> Type
 
 /// The type of a scalar column's values, or of its arrays' items.
 pub(crate) fn single_type(schema: &Schema, name: &str) -> Option<ScalarType> {
-    if name == Schema::ID_NAME {
-        return Some(if schema.id_type() == IdType::Int64 {
-            ScalarType::Int64
-        } else {
-            ScalarType::String
-        });
-    }
     let ColumnType::Scalar { scalar, .. } = schema.column(name)?.kind else { return None };
     Some(scalar.item().map_or(scalar, ArrayItem::scalar))
 }

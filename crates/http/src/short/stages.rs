@@ -14,7 +14,7 @@ const LOOKUPS_MAX: usize = 256;
 
 /// A stage of a search. It has one of `text`, `vector`, `id` and `fuse`.
 #[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default, deny_unknown_fields, expecting = "a stage, such as {\"text\": \"words\"}")]
 pub(super) struct Stage {
     /// Words to rank by.
     pub(super) text: Option<String>,

@@ -1,5 +1,7 @@
 //! The answer after the last round: hits, the scores of their stages, and plans.
 
+use std::cell::LazyCell;
+use std::collections::HashMap;
 use std::ops::Range;
 
 use vicinal_segment::AnswerMemory;
@@ -69,13 +71,14 @@ impl Rounds {
     }
 
     fn stage_scores(&self, tree: &Range<usize>, hits: &[&Row]) -> Vec<StageScores> {
+        let places = LazyCell::new(|| {
+            HashMap::<_, _>::from_iter(hits.iter().enumerate().map(|(at, hit)| (&hit.id, at)))
+        });
         let of_stage = |at: usize| {
-            let mut by_id = Vec::from_iter(0..hits.len());
-            by_id.sort_unstable_by_key(|hit| &hits[*hit].id);
             let mut scores = vec![None; hits.len()];
             for (rank, row) in (1..).zip(&self.states[at].rows) {
-                if let Ok(found) = by_id.binary_search_by_key(&&row.id, |hit| &hits[*hit].id) {
-                    scores[by_id[found]] = Some((rank, row.score()));
+                if let Some(&hit) = places.get(&row.id) {
+                    scores[hit] = Some((rank, row.score()));
                 }
             }
             StageScores { name: self.forest.stages[at].name.clone(), hits: scores }

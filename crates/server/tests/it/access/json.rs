@@ -137,7 +137,7 @@ async fn a_row_rule_and_the_audit_log_hold_on_short_paths_and_for_tools() {
     let described =
         tenant.tool("describe_collection", json!({ "collection": "docs" })).await.unwrap();
     assert_eq!(
-        (&described["rows"], &described["columns"][0]["common_values"]),
+        (&described["rows"], &described["columns"][0]["example_values"]),
         (&json!(3), &json!(["word 0", "word 2"]))
     );
     assert!(tenant.tool("doctor", json!({})).await.unwrap_err().contains("admin"));
