@@ -14,7 +14,7 @@ use http::header::{self, HeaderName};
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
 use std::sync::Arc;
 use tonic::Status;
-use vicinal_config::Config;
+use vicinal_config::{ClientCertificates, Config};
 use vicinal_gate::{Gate, Rpc};
 use vicinal_service::{Boxed, Service};
 use vicinal_transport::Remote;
@@ -38,6 +38,8 @@ pub struct HttpDoor {
     mcp: Option<Arc<Mcp>>,
     samples: Arc<Samples>,
     has_tls: bool,
+    /// Whether gRPC needs one. This port is no way around that, whatever its own TLS.
+    needs_certificate: bool,
 }
 
 /// What a path of the API leads to.
@@ -68,6 +70,7 @@ impl HttpDoor {
             browsers: Browsers::new(config),
             samples: Arc::new(Samples::new(sample)),
             has_tls: config.http_tls().is_on(),
+            needs_certificate: config.server.tls.clients == ClientCertificates::Required,
         }
     }
 
@@ -94,6 +97,11 @@ impl HttpDoor {
     async fn checked(&self, mut request: Request<Body>, remote: Arc<Remote>) -> Result<Response> {
         if remote.skips_tls {
             return Err(Error::invalid("this port needs TLS; use https://"));
+        }
+        if self.needs_certificate && remote.certificate.is_none() {
+            return Err(Error::denied(
+                "server.tls.clients is `required`, so the API needs a client certificate on this port too; show one, and let http.tls ask for it",
+            ));
         }
         if self.passage.handlers.service.auth().is_open()? {
             self.browsers.check_host(request.headers())?;

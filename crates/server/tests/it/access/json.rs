@@ -147,11 +147,15 @@ async fn a_row_rule_and_the_audit_log_hold_on_short_paths_and_for_tools() {
     );
     let elsewhere = it.server.web().key(&it.key("else", &[on(Right::Read, "others")]).await);
     elsewhere.ask("docs/delete", json!({ "ids": [1] })).await.fails(403, "write");
+    let grant = json!({ "grant": { "scope": "*" }, "role": "else" }).to_string();
+    elsewhere.send("POST /vicinal.v1.Access/GrantRight", grant).await.fails(403, "admin");
     it.key("last", &[]).await;
     let lines = audit::lines(&it.server.directory.path().join("data/audit"));
-    for expected in
-        ["key:tenant Rows.Delete OK default/docs 1", "key:else Rows.Delete PERMISSION_DENIED"]
-    {
+    for expected in [
+        "key:tenant Rows.Delete OK default/docs 1",
+        "key:else Rows.Delete PERMISSION_DENIED",
+        "key:else Access.GrantRight PERMISSION_DENIED role else",
+    ] {
         assert!(lines.iter().any(|line| line.starts_with(expected)), "{expected}: {lines:#?}");
     }
 }
@@ -234,4 +238,16 @@ async fn a_port_with_tls_serves_json_only_over_it() {
     let signed_in =
         web.key(key["secret"].as_str().unwrap()).send_on(&mut stream, "POST /v1/session", "").await;
     assert!(signed_in.header("set-cookie").unwrap().ends_with("; Secure"));
+}
+
+#[tokio::test]
+async fn a_plain_port_for_metrics_is_no_way_around_certificates() {
+    let authority = Authority::new("ours");
+    let server = TestServer::start_with(|config| {
+        authority.configure(config, ClientCertificates::Required);
+        config.http.tls = Some(Default::default());
+    })
+    .await;
+    server.web().send("GET /v1/collections", "").await.fails(403, "client certificate");
+    assert_eq!(server.http("/metrics").await.0, 200);
 }
