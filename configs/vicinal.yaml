@@ -215,8 +215,8 @@ search:
   # Free buffers for vectors and found rows that each thread keeps for its searches:
   # bytes. 0 to 1 GiB; 0: every search allocates its own.
   scratch_bytes: 4194304
-  # Buffers of each of ten sizes that it begins with, as far as they fit, the small
-  # ones first. 0 to 16.
+  # Buffers of each of ten sizes that a search thread begins with, as far as they fit,
+  # the small ones first. 0 to 16.
   scratch_buffers: 2
   # Whether searches are planned by how fast this machine is, which is measured at the
   # first start, by a thread of low priority while requests are served already: about a

@@ -177,7 +177,7 @@ pub struct SearchConfig {
     pub partial_index_bytes: u64,
     /// Bytes of free buffers that each thread keeps for its searches.
     pub scratch_bytes: usize,
-    /// Buffers of each size that a thread starts with.
+    /// Buffers of each size that a search thread starts with.
     pub scratch_buffers: usize,
     /// Whether the planner uses this machine's measured speed.
     pub profile_machine: bool,

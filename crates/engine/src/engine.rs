@@ -82,7 +82,12 @@ impl Engine {
         let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
         let background =
             opening::start_background(&options, threads, &pools, (&queues.searches, &identity))?;
-        let far = FarPool::start(background.tiers(), threads, options.searches_waiting_max);
+        let far = FarPool::start(
+            background.tiers(),
+            threads,
+            options.searches_waiting_max,
+            options.prepare_far_thread,
+        );
         let far = far.inspect_err(|_| background.stop())?;
         let resources = Arc::new(Resources::new(&options, &background, far));
         let (stored, (node, peers)) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))

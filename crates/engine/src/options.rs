@@ -69,6 +69,8 @@ pub struct EngineOptions {
     pub filter_cache_bytes: u64,
     /// Buffers that each thread keeps for its searches.
     pub scratch: ScratchOptions,
+    /// Called once on each of the many threads on which requests wait for far values.
+    pub prepare_far_thread: fn(),
     /// Bytes after which the log goes on in a new file.
     pub log_file_bytes: u64,
     /// Whether writes wait while the disk has no room for the log. Otherwise the log fails until a
@@ -141,6 +143,7 @@ impl EngineOptions {
             disk_reserve_bytes: 512 * 1024 * 1024,
             memory: MemoryOptions::default(),
             tiering: TierOptions::default(),
+            prepare_far_thread: || (),
             quotas: Quotas::default(),
             machine: MachineProfile::TYPICAL,
             random_seed: 0,

@@ -12,6 +12,9 @@ type Job = Box<dyn FnOnce() + Send>;
 
 /// A few threads that take jobs in the order they were submitted.
 ///
+/// A job goes to the thread that became idle last. So a light load stays on few threads, and the
+/// others never grow their stacks, buffers and allocator caches.
+///
 /// Workers made [by hand](Self::by_hand) have no threads, and their caller runs the jobs.
 ///
 /// Dropping it stops it as [`stop`](Self::stop) does.
@@ -49,12 +52,15 @@ struct Shared {
     queue_max: usize,
     /// Guards queue and counters. Rank: a leaf, no job runs while it is held.
     state: Mutex<State>,
-    changed: Condvar,
+    /// Wakes each thread.
+    bells: Vec<Condvar>,
 }
 
 #[derive(Default)]
 struct State {
     queue: VecDeque<Job>,
+    /// The threads that wait for their bell, in the order in which they began to.
+    idle: Vec<usize>,
     running: usize,
     panics: usize,
     is_stopping: bool,
@@ -82,17 +88,35 @@ impl Workers {
     /// # Panics
     /// As [`new`](Self::new).
     pub fn nice(name: &str, nice: i32, threads: usize, queue_max: usize) -> std::io::Result<Self> {
+        Self::prepared(name, threads, queue_max, move || {
+            if nice != 0 {
+                be_nice(nice);
+            }
+        })
+    }
+
+    /// Like [`new`](Self::new). Each thread calls `prepare` before its first job.
+    ///
+    /// # Errors
+    /// As [`new`](Self::new).
+    ///
+    /// # Panics
+    /// As [`new`](Self::new).
+    pub fn prepared(
+        name: &str,
+        threads: usize,
+        queue_max: usize,
+        prepare: impl Fn() + Copy + Send + 'static,
+    ) -> std::io::Result<Self> {
         assert!(threads > 0, "workers `{name}` need a thread");
-        let mut workers = Self::by_hand(name, 0, queue_max);
+        let mut workers = Self::unstarted(name, threads, queue_max);
         for at in 0..threads {
             let shared = Arc::clone(&workers.shared);
             let builder = thread::Builder::new().name(format!("{name}-{at}"));
             // On an error, dropping `workers` ends the threads started so far.
             let thread = builder.spawn(move || {
-                if nice != 0 {
-                    be_nice(nice);
-                }
-                shared.run();
+                prepare();
+                shared.run(at);
             })?;
             workers.thread_ids.push(thread.thread().id());
             workers.threads.get_mut().push(thread);
@@ -103,13 +127,19 @@ impl Workers {
     /// Workers without threads, for simulations. Jobs wait until [`step`](Self::step) runs them.
     /// `threads` is the number of threads that they stand for.
     pub fn by_hand(name: &str, threads: usize, queue_max: usize) -> Self {
+        let mut workers = Self::unstarted(name, 0, queue_max);
+        workers.steps_max = threads;
+        workers
+    }
+
+    fn unstarted(name: &str, threads: usize, queue_max: usize) -> Self {
         let shared = Arc::new(Shared {
             name: name.to_owned(),
             queue_max,
             state: Mutex::default(),
-            changed: Condvar::new(),
+            bells: (0..threads).map(|_| Condvar::new()).collect(),
         });
-        Self { shared, threads: Mutex::default(), thread_ids: Vec::new(), steps_max: threads }
+        Self { shared, threads: Mutex::default(), thread_ids: Vec::new(), steps_max: 0 }
     }
 
     /// Runs the oldest job on the calling thread, and says whether it did. A job may call this too,
@@ -137,8 +167,11 @@ impl Workers {
             return Err(SubmitError::Full { name: name(), limit });
         }
         state.queue.push_back(Box::new(job));
+        let idle = state.idle.pop();
         drop(state);
-        self.shared.changed.notify_one();
+        if let Some(thread) = idle {
+            self.shared.bells[thread].notify_one();
+        }
         Ok(())
     }
 
@@ -161,7 +194,9 @@ impl Workers {
     /// not join, because it runs on one of these threads.
     pub fn stop(&self) {
         self.shared.state.lock().is_stopping = true;
-        self.shared.changed.notify_all();
+        for bell in &self.shared.bells {
+            bell.notify_one();
+        }
         while self.step() {}
         if self.thread_ids.contains(&thread::current().id()) {
             return;
@@ -182,8 +217,8 @@ impl Drop for Workers {
 }
 
 impl Shared {
-    fn run(&self) {
-        while let Some(job) = self.take() {
+    fn run(&self, thread: usize) {
+        while let Some(job) = self.take(thread) {
             self.run_job(job);
         }
     }
@@ -201,7 +236,7 @@ impl Shared {
     }
 
     /// The next job; `None` when stopped and empty.
-    fn take(&self) -> Option<Job> {
+    fn take(&self, thread: usize) -> Option<Job> {
         let mut state = self.state.lock();
         loop {
             if let Some(job) = state.begin() {
@@ -210,7 +245,9 @@ impl Shared {
             if state.is_stopping {
                 return None;
             }
-            self.changed.wait(&mut state);
+            // parking_lot has no spurious wake-ups, so a thread is never listed twice.
+            state.idle.push(thread);
+            self.bells[thread].wait(&mut state);
         }
     }
 }

@@ -24,8 +24,33 @@ pub fn held_bytes() -> u64 {
     0
 }
 
+/// Makes the calling thread keep only free blocks of up to 4 KiB for itself. Else it keeps those of
+/// up to 32 KiB, which come to megabytes, and holds them for as long as it is idle.
+#[cfg(feature = "jemalloc")]
+pub fn cache_only_small_blocks() {
+    use tikv_jemalloc_ctl::{Access as _, AsName as _};
+    if let Err(error) = b"thread.tcache.max\0".name().write(4_096_usize) {
+        tracing::warn!("a thread keeps the allocator's usual cache: {error}");
+    }
+}
+
+/// Does nothing, because the system allocator caches only small blocks for a thread.
+#[cfg(not(feature = "jemalloc"))]
+pub fn cache_only_small_blocks() {}
+
 #[cfg(all(test, feature = "jemalloc"))]
 mod tests {
+    #[test]
+    fn only_the_thread_that_asks_gets_a_small_cache() {
+        use tikv_jemalloc_ctl::{Access as _, AsName as _};
+        let largest = || -> usize { b"thread.tcache.max\0".name().read().expect("a size") };
+        let asking = std::thread::spawn(move || {
+            super::cache_only_small_blocks();
+            largest()
+        });
+        assert_eq!([asking.join().expect("no panic"), largest()], [4 << 10, 32 << 10]);
+    }
+
     #[test]
     fn the_allocator_is_the_one_that_is_measured() {
         let allocated = || {

@@ -28,7 +28,7 @@ mod recorder;
 mod scrape;
 mod table;
 
-pub use allocator::held_bytes;
+pub use allocator::{cache_only_small_blocks, held_bytes};
 pub use error::SetupError;
 pub use logs::start_logs;
 pub use profile::{Profile, Profiler, Stack};

@@ -1,7 +1,7 @@
 //! Per-thread memory that searches reuse.
 //!
-//! Threads of the search pools get their scratch at start, other threads at their first search. No
-//! thread ever waits for another.
+//! Threads of the search pools get their scratch at start, with free buffers. Other threads are
+//! many, and begin their first search with an empty one. No thread ever waits for another.
 
 use parking_lot::Mutex;
 use std::cell::RefCell;
@@ -71,7 +71,7 @@ impl Scratches {
         let workers = ThreadLocal::new();
         let scratches = Arc::new(Self { options, workers, counters: Mutex::default() });
         for node in 0..pools.node_count() {
-            pools.search(node).broadcast(|_| scratches.with(|_| ()));
+            pools.search(node).broadcast(|_| _ = scratches.worker(options.buffers));
         }
         scratches
     }
@@ -79,15 +79,7 @@ impl Scratches {
     /// Lends this thread's scratch, with no candidates and with competition off. `work` must not
     /// wait in a pool, which might run another search on this thread meanwhile.
     pub fn with<T>(&self, work: impl FnOnce(&mut Worker) -> T) -> T {
-        let worker = self.workers.get_or(|| {
-            let scratch = Scratch::new(self.options);
-            self.counters.lock().push(Arc::clone(scratch.counters()));
-            RefCell::new(Worker {
-                buffers: Buffers { scratch, ..Buffers::default() },
-                ..Worker::default()
-            })
-        });
-        let mut worker = worker.borrow_mut();
+        let mut worker = self.worker(0).borrow_mut();
         worker.candidates.clear();
         worker.buffers.competes = false;
         let done = work(&mut worker);
@@ -104,6 +96,18 @@ impl Scratches {
     pub fn stats(&self) -> ScratchStats {
         self.counters.lock().iter().map(|counters| counters.stats()).sum()
     }
+
+    /// This thread's worker. A new one begins with so many free buffers of each size.
+    fn worker(&self, buffers: usize) -> &RefCell<Worker> {
+        self.workers.get_or(|| {
+            let scratch = Scratch::new(ScratchOptions { buffers, ..self.options });
+            self.counters.lock().push(Arc::clone(scratch.counters()));
+            RefCell::new(Worker {
+                buffers: Buffers { scratch, ..Buffers::default() },
+                ..Worker::default()
+            })
+        })
+    }
 }
 
 /// The part of a search that one thread runs.
@@ -119,5 +123,23 @@ impl Portion {
     /// All of a segment.
     pub fn whole(segment: usize) -> Self {
         Self { segment, rows: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_exec::{PoolOptions, Topology};
+
+    #[test]
+    fn only_search_threads_begin_with_free_buffers() {
+        let threads = PoolOptions { search_threads: 2, build_threads: 1, pin: false };
+        let pools = Pools::new(&Topology::detect(), &threads).expect("threads");
+        let options = ScratchOptions { buffers: 2, ..ScratchOptions::default() };
+        let of_one = Scratch::new(options).counters().stats().free_bytes;
+        let scratches = Scratches::new(options, &pools);
+        scratches.with(|_| ());
+        assert!(of_one > 0);
+        assert_eq!(scratches.stats().free_bytes, of_one * pools.search_threads() as u64);
     }
 }

@@ -25,7 +25,7 @@ use vicinal_gate::Records;
 use vicinal_gate::{Auth, AuthParts};
 use vicinal_http::{HttpDoor, Sample};
 use vicinal_milvus::MilvusDoor;
-use vicinal_observe::{Recorder, held_bytes, process, start_logs};
+use vicinal_observe::{Recorder, cache_only_small_blocks, held_bytes, process, start_logs};
 use vicinal_service::{Collector, Models, Service, ServiceParts};
 use vicinal_snapshots::check_store;
 use vicinal_transport::Connections;
@@ -447,6 +447,7 @@ async fn open(
     let failed = |source| StartError::Open { directory: directory.clone(), source };
     let mut options = engine_options(config, clock)?;
     crate::tiers::open(config, &mut options).map_err(failed)?;
+    options.prepare_far_thread = cache_only_small_blocks;
     options.cluster = membership.map(Membership::engine_options);
     options.entropy = random().map_err(failed)?;
     // This may block for a second, but there is no other work yet.

@@ -46,16 +46,18 @@ pub(crate) struct FarTicket {
 type Attempt = Box<dyn FnMut(Result<&Arc<Fetcher>>) -> bool + Send>;
 
 impl FarPool {
-    /// Starts the threads, if the node has a store. `waiting_max` may wait for each.
+    /// Starts the threads, if the node has a store. `waiting_max` may wait for each, and each first
+    /// calls `prepare`.
     pub(crate) fn start(
         tiers: &Arc<Tiers>,
         threads: Threads,
         waiting_max: Duration,
+        prepare: fn(),
     ) -> Result<Arc<Self>> {
         let start = |name, count: usize| {
             let limit = waiting_max.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX));
             // The admission bounds the queue.
-            let workers = Workers::new(name, count, usize::MAX).map_err(|error| {
+            let workers = Workers::prepared(name, count, usize::MAX, prepare).map_err(|error| {
                 Error::exhausted("no thread could be started for far reads").caused_by(error)
             });
             workers.map(|workers| (Admission::new(limit, count, 1), workers))

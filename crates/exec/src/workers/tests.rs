@@ -1,7 +1,9 @@
 //! Jobs in the background: order, bound, panics, stopping.
 
 use super::*;
-use std::sync::mpsc;
+use std::cell::Cell;
+use std::collections::HashSet;
+use std::sync::{Barrier, mpsc};
 
 #[test]
 fn jobs_run_in_order_and_stop_finishes_what_is_queued() {
@@ -17,6 +19,40 @@ fn jobs_run_in_order_and_stop_finishes_what_is_queued() {
     let error = workers.submit(|| ()).expect_err("stopped");
     assert_eq!(error, SubmitError::Stopped { name: "flush".into() });
     workers.stop();
+}
+
+#[test]
+fn jobs_that_come_one_by_one_stay_on_one_thread() {
+    let workers = Workers::new("far", 8, 100).expect("threads");
+    let run = |_| {
+        while workers.shared.state.lock().idle.len() < 8 {
+            thread::yield_now();
+        }
+        let (sender, receiver) = mpsc::channel();
+        let job = move || sender.send(thread::current().id()).expect("the test waits");
+        workers.submit(job).expect("room");
+        receiver.recv().expect("the job runs")
+    };
+    assert_eq!((0..20).map(run).collect::<HashSet<_>>().len(), 1);
+}
+
+#[test]
+fn jobs_that_come_together_reach_all_threads_and_find_them_prepared() {
+    thread_local!(static PREPARED: Cell<u32> = const { Cell::new(0) });
+    let prepare = || PREPARED.set(PREPARED.get() + 1);
+    let workers = Workers::prepared("far", 8, 100, prepare).expect("threads");
+    let (all, (sender, receiver)) = (Arc::new(Barrier::new(8)), mpsc::channel());
+    for _ in 0..50 {
+        for _ in 0..8 {
+            let (all, sender) = (Arc::clone(&all), sender.clone());
+            let job = move || {
+                all.wait();
+                sender.send(PREPARED.get()).expect("the test waits");
+            };
+            workers.submit(job).expect("room");
+        }
+        assert_eq!(receiver.iter().take(8).collect::<Vec<_>>(), [1; 8]);
+    }
 }
 
 #[test]
