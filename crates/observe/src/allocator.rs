@@ -44,11 +44,12 @@ mod tests {
     fn only_the_thread_that_asks_gets_a_small_cache() {
         use tikv_jemalloc_ctl::{Access as _, AsName as _};
         let largest = || -> usize { b"thread.tcache.max\0".name().read().expect("a size") };
-        let asking = std::thread::spawn(move || {
+        let asking = std::thread::Builder::new().name("asking".to_owned()).spawn(move || {
             super::cache_only_small_blocks();
             largest()
         });
-        assert_eq!([asking.join().expect("no panic"), largest()], [4 << 10, 32 << 10]);
+        let asked = asking.expect("a thread").join().expect("no panic");
+        assert_eq!([asked, largest()], [4 << 10, 32 << 10]);
     }
 
     #[test]
