@@ -14,6 +14,8 @@ Report = dict[str, Any]
 
 # Merges begin twenty seconds after the last write. A server that rests longer has none left.
 QUIET_SECONDS = 22
+# Learning from earlier queries goes on for minutes, in bursts that stay below this.
+BUSY_CORES = 0.4
 
 
 @contextmanager
@@ -86,5 +88,5 @@ class Node:
         while time.monotonic() < busy_at + QUIET_SECONDS:
             time.sleep(1)
             cpu, last = self.cpu_seconds(), cpu
-            busy_at = time.monotonic() if cpu - last > 0.1 else busy_at
+            busy_at = time.monotonic() if cpu - last > BUSY_CORES else busy_at
         return busy_at - began, cpu - before
