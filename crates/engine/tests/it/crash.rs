@@ -9,7 +9,7 @@
 //! [`scheduler`] that stands in for them. A node with far collections also has a [`store`].
 //!
 //! `VICINAL_CRASH_SEEDS` is the number of torn disks for each call,
-//! `VICINAL_CRASH_EVERY=1` lets every call fail instead of every fifth.
+//! `VICINAL_CRASH_EVERY=1` takes every call instead of a sample, as `make crash` does.
 
 pub(crate) mod change;
 pub(crate) mod check;

@@ -3,7 +3,7 @@
 
 use super::change::Change;
 use super::check::{Expected, check};
-use super::points::Caught;
+use super::points::{Caught, sample};
 use super::say;
 use super::script::{Played, Script};
 use super::world::World;
@@ -18,11 +18,14 @@ use vicinal_storage::{DiskCall, Failure, SimDisk, Survivors};
 /// Counts of failed calls by kind: those that were only logged, and those reported to a caller.
 pub(crate) type Heard = BTreeMap<DiskCall, [u64; 2]>;
 
-/// Lets every `every`-th call fail, one in each run.
+/// `make test` lets one in so many calls fail.
+const SAMPLE_EVERY: usize = 17;
+
+/// Lets every `every`-th call fail, one in each run, after `skipped` calls.
 pub(crate) fn fail_everywhere(
     script: &Script,
     failure: Failure,
-    every: u64,
+    (every, skipped): (usize, usize),
     disk: impl Fn(u64) -> SimDisk,
 ) -> Result<Heard, Caught> {
     let calls = {
@@ -33,7 +36,7 @@ pub(crate) fn fail_everywhere(
     };
     let mut heard = Heard::new();
     let worlds = script.worlds();
-    for at in (1..=calls).step_by(usize::try_from(every).unwrap_or(1)) {
+    for at in (1..=calls).skip(skipped).step_by(every) {
         let disk = disk(at);
         disk.fail_at(at, failure);
         let played = script.play(&disk, &Arc::new(AtomicU64::new(0)));
@@ -116,16 +119,10 @@ fn refuses_writes_after_a_failed_log(engine: &Engine, found: &World) -> Result<(
     }
 }
 
-/// One in how many calls fails.
-pub(crate) fn every() -> u64 {
-    let asked = std::env::var("VICINAL_CRASH_EVERY").ok().and_then(|every| every.parse().ok());
-    asked.unwrap_or(5)
-}
-
 /// Runs a script with failures, and summarises how many were reported.
 fn passes(script: &Script) -> String {
     let of_failure = |failure: Failure| {
-        let heard = fail_everywhere(script, failure, every(), SimDisk::new)
+        let heard = fail_everywhere(script, failure, sample(SAMPLE_EVERY), SimDisk::new)
             .unwrap_or_else(|caught| panic!("{}, call {}: {}", script.name, caught.at, caught.how));
         let total = |at: usize| heard.values().map(|counts| counts[at]).sum::<u64>();
         format!("{failure:?}: {} failures said, {} mended in silence", total(1), total(0))

@@ -7,16 +7,30 @@ use super::script::Script;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use vicinal_storage::{Bug, Failure, SimDisk};
 
-struct Row {
-    bug: Bug,
-    script: &'static str,
-    caught: Caught,
-}
+/// The search passes over a script's calls this often, each time over others. A bug that shows at
+/// several calls is then found early, wherever they are.
+const PASSES: u64 = 11;
 
 fn planted(bug: Bug, seed: u64) -> SimDisk {
     let disk = SimDisk::new(seed);
     disk.plant(Some(bug));
     disk
+}
+
+/// The script that runs the code with a bug.
+fn script_of(bug: Bug) -> Script {
+    type Make = fn() -> Script;
+    let scripts: [(&[Bug], Make); 5] = [
+        (&[Bug::TornTailAccepted, Bug::LogNameNotSynced], Script::log),
+        (&[Bug::RequestsForgotten], Script::requests),
+        (&[Bug::MergeDropsTombstones, Bug::MergeKeepsOld], Script::compaction),
+        (&[Bug::CatalogueUnsaved], Script::catalogue),
+        (&[Bug::StagedNotSynced, Bug::MovesNotSynced, Bug::StageRemovedEarly], Script::snapshot),
+    ];
+    scripts
+        .iter()
+        .find(|(bugs, _)| bugs.contains(&bug))
+        .map_or_else(Script::seal, |(_, make)| make())
 }
 
 /// Runs the harness on a script with a bug enabled. A panic counts as catching the bug.
@@ -29,49 +43,26 @@ fn try_script(bug: Bug, script: &Script) -> Result<(), Caught> {
     };
     if bug == Bug::SyncTriedAgain {
         let mut fail =
-            || fail_everywhere(script, Failure::Io, 1, |seed| planted(bug, seed)).map(|_| ());
+            || fail_everywhere(script, Failure::Io, (1, 0), |seed| planted(bug, seed)).map(|_| ());
         return guarded(&mut fail);
     }
     guarded(&mut || {
-        let images = record(script, &planted(bug, 1));
+        let mut images = record(script, &planted(bug, 1));
+        images.sort_by_key(|image| image.at % PASSES);
         crash_everywhere(script, &images, 4).map(|_| ())
     })
 }
 
 #[test]
 fn every_planted_bug_is_caught() {
-    let scripts = [
-        Script::seal(),
-        Script::requests(),
-        Script::log(),
-        Script::compaction(),
-        Script::recovery(),
-        Script::catalogue(),
-        Script::index(),
-    ];
-    let restores = [Script::snapshot()];
-    let mut rows = Vec::new();
-    let mut missed = Vec::new();
-    for bug in Bug::ALL {
-        // Only the restore script runs the code that has these bugs.
-        let is_of_restores =
-            [Bug::StagedNotSynced, Bug::MovesNotSynced, Bug::StageRemovedEarly].contains(&bug);
-        let scripts = if is_of_restores { &restores[..] } else { &scripts[..] };
-        let caught = scripts
-            .iter()
-            .find_map(|script| try_script(bug, script).err().map(|caught| (script.word(), caught)));
-        match caught {
-            Some((script, caught)) => rows.push(Row { bug, script, caught }),
-            None => missed.push(bug),
-        }
-    }
     say(&format!("{:<22} {:<10} {:>5}  how", "planted bug", "caught by", "call"));
-    for Row { bug, script, caught } in &rows {
-        let bug = format!("{bug:?}");
-        let how: String = caught.how.chars().take(150).collect();
-        say(&format!("{bug:<22} {script:<10} {:>5}  {how}", caught.at));
-    }
-    say(&format!("{} of {} planted bugs caught", rows.len(), Bug::ALL.len()));
+    let is_missed = |bug: &Bug| {
+        let script = script_of(*bug);
+        let Err(Caught { at, how }) = try_script(*bug, &script) else { return true };
+        say(&format!("{:<22} {:<10} {at:>5}  {how:.150}", format!("{bug:?}"), script.word()));
+        false
+    };
+    let missed = Vec::from_iter(Bug::ALL.into_iter().filter(is_missed));
     assert_eq!(missed, [], "bugs that the harness does not notice");
 }
 

@@ -9,6 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use vicinal_storage::{DiskCall, DiskImage, SimDisk, SimObjects, Survivors};
 
+/// `make test` crashes at one in so many calls. It is prime, so it does not keep step with the calls
+/// of a flush.
+const SAMPLE_EVERY: usize = 7;
+
 /// Where the harness found something.
 #[derive(Debug)]
 pub(crate) struct Caught {
@@ -28,6 +32,8 @@ pub(crate) struct Tally {
 
 /// The disk before a call, and the store at that moment.
 pub(crate) struct Image {
+    /// The call, from 1.
+    pub(crate) at: u64,
     pub(crate) disk: DiskImage,
     objects: Option<SimObjects>,
 }
@@ -45,7 +51,7 @@ pub(crate) fn record(script: &Script, disk: &SimDisk) -> Vec<Image> {
     let (disks, stores) = (disk.take_images(), script.driver.store.as_ref().map(|it| it.images()));
     assert!(stores.as_ref().is_none_or(|stores| stores.len() == disks.len()), "one for each call");
     let mut stores = stores.into_iter().flatten();
-    disks.into_iter().map(|disk| Image { disk, objects: stores.next() }).collect()
+    (1..).zip(disks).map(|(at, disk)| Image { at, disk, objects: stores.next() }).collect()
 }
 
 /// Crashes at every call of a recorded run in every way, until something is wrong.
@@ -57,7 +63,7 @@ pub(crate) fn crash_everywhere(
     let worlds = script.worlds();
     let mut seen = BTreeSet::new();
     let mut tally = Tally::default();
-    for (at, Image { disk: image, objects }) in (1_u64..).zip(images) {
+    for &Image { at, disk: ref image, ref objects } in images {
         let expected = Expected::at(script, &worlds, image.tag);
         let torn = (0..seeds).map(|seed| (Survivors::Torn, seed));
         let others = Survivors::ALL.into_iter().filter(|survivors| *survivors != Survivors::Torn);
@@ -81,16 +87,25 @@ pub(crate) fn crash_everywhere(
     Ok(tally)
 }
 
+/// One in how many calls a sweep takes, and the first of them. The seed of the run chooses that.
+pub(crate) fn sample(usual: usize) -> (usize, usize) {
+    let asked = |name| std::env::var(name).ok().and_then(|text| text.parse::<usize>().ok());
+    let every = asked("VICINAL_CRASH_EVERY").unwrap_or(usual).max(1);
+    (every, asked("PROPTEST_RNG_SEED").unwrap_or(0) % every)
+}
+
 /// Torn disks for each crash point.
 pub(crate) fn seeds() -> u64 {
     let asked = std::env::var("VICINAL_CRASH_SEEDS").ok().and_then(|seeds| seeds.parse().ok());
     asked.unwrap_or(2)
 }
 
-/// Crashes a script everywhere, and summarises how many crashes were checked.
+/// Crashes a script at a sample of its calls, and summarises how many crashes were checked.
 fn passes(script: &Script) -> String {
     let images = record(script, &SimDisk::new(1));
     assert!(images.len() as u64 >= CALLS_MIN, "{}: {} calls", script.name, images.len());
+    let (every, first) = sample(SAMPLE_EVERY);
+    let images = Vec::from_iter(images.into_iter().skip(first).step_by(every));
     let tally = crash_everywhere(script, &images, seeds())
         .unwrap_or_else(|caught| panic!("{}, call {}: {}", script.name, caught.at, caught.how));
     let (name, points) = (script.name, images.len());

@@ -6,7 +6,7 @@ use super::twins::{
 };
 use crate::blocking::Blocking;
 use crate::segments::export::pages;
-use std::sync::mpsc;
+use std::sync::{OnceLock, mpsc};
 use vicinal_engine::{Count, Explain, GroupHits, Scroll, Search, Way, Write};
 use vicinal_types::{Cancel, Effort, Ids, Metric, VectorInput};
 
@@ -21,10 +21,18 @@ fn mixed(metric: Metric) -> Twins {
     twins
 }
 
+const METRICS: [Metric; 3] = [Metric::L2, Metric::Cosine, Metric::InnerProduct];
+
+/// [`mixed`] for the tests that only read, and do not look at the caches.
+fn shared(metric: Metric) -> &'static Twins {
+    static BUILT: [OnceLock<Twins>; 3] = [const { OnceLock::new() }; 3];
+    BUILT[METRICS.iter().position(|of| *of == metric).unwrap()].get_or_init(|| mixed(metric))
+}
+
 #[test]
 fn exact_searches_gets_and_scrolls_equal_those_of_a_near_copy() {
-    for metric in [Metric::L2, Metric::Cosine, Metric::InnerProduct] {
-        let twins = mixed(metric);
+    for metric in METRICS {
+        let twins = shared(metric);
         twins.assert_same_answer(&Search { offset: 3, ..exact(1, 25) });
         twins.assert_same_answer(&Search { filter: Some(filter("number < 3")), ..exact(2, 500) });
         let queries = VectorInput::Floats((0..70).flat_map(|at| vector(1_000_000 + at)).collect());
@@ -49,8 +57,8 @@ fn exact_searches_gets_and_scrolls_equal_those_of_a_near_copy() {
 
 #[test]
 fn the_recall_is_at_least_the_promised_one() {
-    for metric in [Metric::L2, Metric::Cosine, Metric::InnerProduct] {
-        let twins = mixed(metric);
+    for metric in METRICS {
+        let twins = shared(metric);
         for (k, text) in [
             (10, None),
             (1, None),
@@ -93,7 +101,7 @@ fn the_recall_is_at_least_the_promised_one() {
 
 #[test]
 fn pages_and_a_radius_go_beyond_the_first_rows() {
-    let twins = mixed(Metric::L2);
+    let twins = shared(Metric::L2);
     let truth = twins.search("near", exact(5, 400)).unwrap().results.remove(0);
     let share = |found: &[i64]| {
         found.iter().filter(|id| ids(&truth.rows).contains(id)).count() as f32 / 400.0
@@ -170,7 +178,7 @@ fn explain_foresees_the_trips_and_counts_them() {
 
 #[test]
 fn an_export_has_every_row_and_pages_keep_their_size() {
-    let twins = mixed(Metric::L2);
+    let twins = shared(Metric::L2);
     let (sender, receiver) = mpsc::channel();
     let done = Box::new(move |export| sender.send(export).unwrap());
     twins.engine.collection("", "far").unwrap().export(&Count::default(), Cancel::never(), done);

@@ -35,12 +35,11 @@ fn play(mut script: Script, seed: u64, trace: &mut Trace) {
     let images = points::record(&script, &disk).into_iter().skip(number % CRASH_EVERY);
     trace.note(format_args!("the disk holds {:x}", disk.fingerprint()));
     let failure = if (seed + seed / 8).is_multiple_of(2) { Failure::Io } else { Failure::Full };
-    let every = disk.calls() / FAILURES - seed % 29;
+    let every = usize::try_from(disk.calls() / FAILURES - seed % 29).expect("a count of calls");
     let crashed = crash_everywhere(&script, &Vec::from_iter(images.step_by(CRASH_EVERY)), 1);
-    let checked = crashed.and_then(|_| fail_everywhere(&script, failure, every, SimDisk::new));
+    let checked = crashed.and_then(|_| fail_everywhere(&script, failure, (every, 0), SimDisk::new));
     record(&scheduler, trace);
-    checked
-        .unwrap_or_else(|caught| panic!("{}, sample {}: {}", script.name, caught.at, caught.how));
+    checked.unwrap_or_else(|caught| panic!("{}, call {}: {}", script.name, caught.at, caught.how));
 }
 
 #[test]

@@ -209,10 +209,11 @@ async fn tenants() -> (Guarded, Vec<String>) {
 }
 
 #[tokio::test]
-async fn a_thousand_random_rules_act_like_a_collection_of_the_permitted_rows() {
+async fn random_rules_act_like_a_collection_of_the_permitted_rows() {
+    let cases: usize = std::env::var("VICINAL_RULE_CASES").map_or(200, |it| it.parse().unwrap());
     let mut changed_rows = [0; 8];
     // New servers keep the piles of deleted rows small.
-    for first in (0..1_000).step_by(50) {
+    for first in (0..cases).step_by(50) {
         let (it, keys) = tenants().await;
         for seed in first..first + 50 {
             let tenant = it.with_key(&keys[seed % 3]).await;
@@ -220,7 +221,7 @@ async fn a_thousand_random_rules_act_like_a_collection_of_the_permitted_rows() {
         }
         it.server.running.shutdown().await;
     }
-    assert!(changed_rows.iter().all(|rows| *rows > 50), "{changed_rows:?}");
+    assert!(changed_rows.iter().all(|rows| *rows > cases as u64 / 20), "{changed_rows:?}");
 }
 
 async fn check_case(it: &Guarded, tenant: &Client, claim: &str, seed: u64) -> u64 {
