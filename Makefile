@@ -1,11 +1,13 @@
 # Vicinal's commands; `make` lists them.
 #
-# Tests and checks share the profile `test`, and what is shipped has the profile `release`.
+# Tests and checks share the profile `test`. Experiments have the profile `release`, and what is
+# shipped has `dist`.
 # Cargo takes the features of what is selected, so commands name the workspace, or `vicinal`
 # beside a crate: with a crate alone half of the dependencies would be compiled once more.
 
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
 VICINAL    := $(TARGET_DIR)/release/vicinal
+SHIPPED    := $(TARGET_DIR)/dist/vicinal
 TESTED     := $(TARGET_DIR)/debug/vicinal
 IMAGE      ?= vicinal
 
@@ -19,7 +21,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -30,9 +32,13 @@ help: ## Lists these commands
 deps: ## Installs what building needs (libhwloc-dev, libudev-dev, pkg-config, the pinned Rust)
 	@deploy/install-deps.sh
 
-build: deps ## Builds the release binary
+build: deps ## Builds an optimised binary, and again in minutes after an edit
 	cargo build --release --workspace --bins --locked
 	@echo 'built: $(VICINAL)'
+
+dist: deps ## Builds the binary that is shipped and measured, with link-time optimisation
+	cargo build --profile dist --workspace --bins --locked
+	@echo 'built: $(SHIPPED)'
 
 program: deps ## Builds the binary and the Python module as the tests use them
 	$(BUILD) --lib --bins
@@ -71,17 +77,20 @@ released-check: deps ## Compiles the programs of earlier releases against the cl
 	cargo check -p vicinal-released --locked
 
 release-check: build-all ## Runs the demo and the end-to-end tests on the shipped profile
-	$(VICINAL) demo
-	$(VICINAL) demo --cluster
-	$(VICINAL) demo --tier
-	cargo test --workspace --release --locked --no-fail-fast --test e2e
+	$(SHIPPED) demo
+	$(SHIPPED) demo --cluster
+	$(SHIPPED) demo --tier
+	cargo test --workspace --profile dist --locked --no-fail-fast --test e2e
 
 upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes back, upgrades again
 	@[ -x '$(OLD)' ] || { echo 'name the program of the release before: make upgrade-check OLD=PROGRAM' >&2; exit 2; }
 	OLD='$(abspath $(OLD))' $(TESTS) --workspace --test e2e -- --nocapture rolling_upgrade
 
-crash: deps ## Crashes at every disk call, prints the counts, looks for bugs planted on purpose
-	$(TESTS) --workspace --test engine -- --nocapture crash::points crash::planted
+crash: deps ## Crashes and fails at every disk call, prints the counts, looks for bugs planted on purpose
+	VICINAL_CRASH_EVERY=1 $(TESTS) --workspace --test engine -- --nocapture crash::points crash::failures crash::planted
+
+hunt: deps ## Grows every field of every request, and bounds the server's memory and time: BYTES= BINARY=
+	VICINAL_HUNT_EVERY=1 VICINAL_HUNT_BYTES=$(BYTES) $(TESTS) --workspace --test e2e -- --nocapture costs::hunt
 
 SIMULATED := $(if $(or $(FAR),$(filter engine,$(ONLY))),,--test cluster-tests) $(if $(filter cluster,$(ONLY)),,--test engine)
 
@@ -153,9 +162,9 @@ test-milvus: program ## Runs programs for Milvus: pymilvus 3.0 and 2.6, LangChai
 test-console: program ## Checks the console's types and style, and uses its pages in Chromium
 	tests/console/check.sh $(TESTED)
 
-# The same packages and features as `build`, with the Python module.
+# The same packages and features as `dist`, with the Python module.
 build-all: deps
-	cargo build --release --workspace --locked
+	cargo build --profile dist --workspace --locked
 
 wheel: build-all ## Builds the Python wheel, with the server in it, into dist/
 	deploy/build-packages.sh wheel

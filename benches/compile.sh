@@ -16,8 +16,8 @@ script=$(realpath "${BASH_SOURCE[0]}")
 cd "$(dirname "$script")/.."
 times=$(mktemp)
 trap 'rm -f "$times"' EXIT
-cargo clean --release --workspace
-VICINAL_COMPILE_TIMES=$times RUSTC_WORKSPACE_WRAPPER=$script cargo build --release --workspace --locked
+cargo clean --profile dist --workspace
+VICINAL_COMPILE_TIMES=$times RUSTC_WORKSPACE_WRAPPER=$script cargo build --profile dist --workspace --locked
 printf '| crate | CPU seconds |\n|---|--:|\n'
 awk 'NF == 3 { of[$1] += $2 + $3; of["all"] += $2 + $3 }
     END { for (name in of) printf "| %s | %.0f |\n", name, of[name] }' "$times" | sort -k 4 -n -r

@@ -6,11 +6,11 @@
 #
 # The checks are levels, recall, large, hang, cluster, wear and older. The last one needs OLD, the
 # program of a release without tiers. WHEEL names another wheel than that in dist/, and VICINAL
-# another program than target/release/vicinal. WEAR_S (600) is the length of `wear`.
+# another program than target/dist/vicinal. WEAR_S (600) is the length of `wear`.
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 tools=$("$tree/deploy/python-env.sh" python-bench "$tree/benches/python/requirements.txt")
 wheels=("$tree"/dist/*.whl)
 "$tools/bin/pip" install --quiet --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
-export VICINAL=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/release/vicinal}
+export VICINAL=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/dist/vicinal}
 "$tools/bin/python" "$tree/benches/python/tiers.py" "$@"

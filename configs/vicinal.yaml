@@ -114,7 +114,8 @@ audit:
 storage:
   # The data directory; made if it is missing; used by one server at a time.
   directory: data
-  # Size from which the log goes on in a new file. 1 MiB to 1 GiB.
+  # Size from which the log goes on in a new file, or an eighth of disk_reserve_bytes if that
+  # is less and not 0. 1 MiB to 1 GiB.
   log_file_bytes: 67108864
   # Size of the whole log from which the segment that keeps its oldest file is sealed
   # early, so that the log can be purged. 4 MiB to 1 TiB.
@@ -199,8 +200,8 @@ search:
   # with the predicted cost and when to come again. Databases take turns by cost; each may
   # have at most as much as all leave free, so one alone has half. Scrolls, aggregates and
   # counts may have as much again. Those that take less than ten hand-offs to a thread
-  # (vicinal machine), half a millisecond at least and one at most, run where they arrive
-  # and do not wait.
+  # (vicinal machine), half a millisecond at least and one at most, run where they arrive.
+  # Under overload, a request waits about this long at most for such a thread.
   # 1,000 to 3,600,000,000.
   max_waiting_us: 2000000
   # Queries of one request (SearchBatch), or of searches that wait for a thread, that go over
@@ -366,7 +367,7 @@ flush:
 # How much memory the server may use. Deletes, reads and drops always go on.
 memory:
   # Bytes; at least 67,108,864. 0: the machine's memory, or the limit of the
-  # container or control group if that is less.
+  # container, of the control group or of `ulimit -d` if that is less.
   limit_bytes: 0
   # Percent of it from which caches and index builds give way, growing segments are
   # sealed early and writes slow down. 5 to refuse_percent.
@@ -404,7 +405,8 @@ limits:
   # instead of waiting. 1 to 1,048,576.
   max_requests: 8192
   # Bytes of request messages being received or served at once, over all
-  # connections; more get RESOURCE_EXHAUSTED. At least message_bytes.
+  # connections, with what they are decoded to; more get RESOURCE_EXHAUSTED. Large ones also
+  # share at most a quarter of the memory. At least message_bytes.
   request_bytes: 1073741824
   # Bytes of one message, in either direction. 4,096 to 67,108,864.
   message_bytes: 67108864

@@ -25,8 +25,8 @@ COPY tests tests
 # On ARM the kernel's pages may be larger than where this is built, up to 64 KiB, and the
 # allocator must know the largest.
 RUN if [ "$(uname -m)" = aarch64 ]; then export JEMALLOC_SYS_WITH_LG_PAGE=16; fi \
-    && cargo build --release --workspace --bins --locked \
-    && strip --strip-debug target/release/vicinal
+    && cargo build --profile dist --workspace --bins --locked \
+    && strip --strip-debug target/dist/vicinal
 
 FROM debian:12-slim
 # Without certificate authorities no bucket can be opened.
@@ -35,7 +35,7 @@ RUN apt-get update -qq \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /data --shell /usr/sbin/nologin vicinal \
     && install -d -o 10001 -g 10001 -m 0700 /data
-COPY --from=build /src/target/release/vicinal /usr/bin/vicinal
+COPY --from=build /src/target/dist/vicinal /usr/bin/vicinal
 COPY configs/vicinal.yaml /etc/vicinal/vicinal.yaml
 ENV VICINAL_STORAGE__DIRECTORY=/data \
     VICINAL_SERVER__ADDRESS=0.0.0.0:7878 \

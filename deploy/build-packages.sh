@@ -4,11 +4,11 @@
 #   deploy/build-packages.sh [wheel] [deb] [archive]
 #
 # VICINAL_PROGRAM and VICINAL_MODULE name the program and the Python module, by default those in
-# target/release. DIST names another folder for the packages.
+# target/dist. DIST names another folder for the packages.
 set -euo pipefail
 umask 022
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
-built=${CARGO_TARGET_DIR:-$tree/target}/release
+built=${CARGO_TARGET_DIR:-$tree/target}/dist
 VICINAL_PROGRAM=$(realpath -e "${VICINAL_PROGRAM:-$built/vicinal}")
 VICINAL_MODULE=$(realpath -m "${VICINAL_MODULE:-$built/libvicinal_python.so}")
 export VICINAL_PROGRAM VICINAL_MODULE

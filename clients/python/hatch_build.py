@@ -54,8 +54,8 @@ def _compile() -> str:
             "building from source needs Rust (rustup), g++, make, pkg-config, libhwloc-dev and "
             "libudev-dev; install them, or install a built wheel"
         ) from error
-    _output("cargo", "build", "--release", "--workspace", "--locked")
-    return f"{metadata['target_directory']}/release"
+    _output("cargo", "build", "--profile", "dist", "--workspace", "--locked")
+    return f"{metadata['target_directory']}/dist"
 
 
 def _output(*command: str) -> str:

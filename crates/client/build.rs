@@ -67,6 +67,7 @@ struct Services {
 impl ServiceGenerator for Services {
     fn generate(&mut self, mut service: Service, code: &mut String) {
         self.clients.generate(service.clone(), code);
+        generate_stub(&service, code);
         if let Some(methods) = self.released.members(&service.proto_name) {
             service.methods.retain(|method| methods.contains(&method.proto_name.as_str()));
             self.servers.generate(service, code);
@@ -77,4 +78,21 @@ impl ServiceGenerator for Services {
         self.clients.finalize(code);
         self.servers.finalize(code);
     }
+}
+
+/// The crate's own calls with one answer. Unlike tonic's clients, they share all code but their codecs.
+fn generate_stub(service: &Service, code: &mut String) {
+    let Service { name, package, proto_name, .. } = service;
+    *code += &format!("pub(crate) struct {name}Stub(pub(crate) crate::link::Link);\n");
+    *code += &format!("#[allow(dead_code)]\nimpl {name}Stub {{\n");
+    for method in service.methods.iter().filter(|method| !method.server_streaming) {
+        let prost_build::Method { name, input_type, output_type, .. } = method;
+        let path = format!("/{package}.{proto_name}/{}", method.proto_name);
+        *code += &format!(
+            "pub(crate) fn {name}(self, request: impl tonic::IntoRequest<{input_type}>) -> crate::link::Answer<{output_type}> {{
+                self.0.unary({path:?}, request.into_request())
+            }}\n"
+        );
+    }
+    *code += "}\n";
 }

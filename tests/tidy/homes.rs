@@ -18,7 +18,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("config", &["serde-saphyr"]),
     ("exec", &["hwlocality"]),
     ("files", &["arrow-ipc", "hdf5-pure", "parquet", "zip"]),
-    ("filter", &["chrono", "regex"]),
+    ("filter", &["chrono", "regex-automata", "regex-syntax"]),
     ("gpu", &["cudarc"]),
     ("http", &["prost-reflect", "schemars"]),
     ("index", &["faiss", "faiss-sys", "hnsw_rs"]),

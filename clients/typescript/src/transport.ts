@@ -16,6 +16,10 @@ import {
 const FIRST_WAIT_MS = 100;
 const WAIT_MS_MAX = 2000;
 
+/** An overloaded server gets so many retries, and then one for so many answered calls. */
+const RETRIES_IN_A_ROW = 100;
+const CALLS_PER_RETRY = 10;
+
 /** A longer `Retry-After` is reported, also if the call has no time limit. */
 const RETRY_AFTER_MS_MAX = 3_600_000;
 
@@ -51,6 +55,8 @@ export class Transport {
   readonly #options: ConnectOptions;
   /** The address that is used until it fails. */
   #current = 0;
+  /** The answered calls that past retries still have to be paid with. */
+  #retryCalls = 0;
 
   constructor(address: string | readonly string[], options: ConnectOptions) {
     this.addresses = checked(address, options);
@@ -114,6 +120,7 @@ export class Transport {
         const run = (signal: AbortSignal) => send(address + request.path, { ...init, signal });
         const result = await read(attempt, await attempt.send(run));
         this.#current = place;
+        this.#retryCalls = Math.max(this.#retryCalls - 1, 0);
         return result;
       } catch (error) {
         attempt.end();
@@ -129,10 +136,19 @@ export class Transport {
         if (isAway && ++tried < count) continue;
         const askedMs = error.retryAfterMs ?? 0;
         if (round >= retries || askedMs > Math.min(timeoutMs, RETRY_AFTER_MS_MAX)) throw error;
+        if (!this.#mayRetry(error)) throw error;
         await sleep(waitMs(round, askedMs), signal);
         [round, tried] = [round + 1, 0];
       }
     }
+  }
+
+  /** Retries would only add to the load of an overloaded server, so answers must earn them. */
+  #mayRetry(error: VicinalError): boolean {
+    if (!isBusy(error) || !error.message.startsWith("the server is overloaded")) return true;
+    if (this.#retryCalls + CALLS_PER_RETRY > RETRIES_IN_A_ROW * CALLS_PER_RETRY) return false;
+    this.#retryCalls += CALLS_PER_RETRY;
+    return true;
   }
 
   async #credentials(): Promise<{ authorization?: string }> {

@@ -118,3 +118,11 @@ test("mistakes are found before anything is sent", async (t) => {
   assert.throws(() => connect(address, { timeout: 1 }), /no option `timeout`/);
   assert.equal(seen.length, 0);
 });
+
+test("an overloaded server gets a hundred retries, and then one for ten answers", async (t) => {
+  const body = { code: "resource_exhausted", message: "the server is overloaded", details: [] };
+  const { address, seen } = await mock(t, answer(body, 429, { "retry-after": "0" }));
+  const rows = connect(address, { retries: 1 }).collection("rows");
+  await Promise.allSettled(Array.from({ length: 130 }, () => rows.count()));
+  assert.equal(seen.length, 130 + 100);
+});

@@ -4,8 +4,10 @@
 //! `vicinal-types`.
 
 mod codec;
+mod untyped;
 
 pub use codec::{SizedCodec, SizedEncoder};
+pub use untyped::{Sent, Untyped};
 
 /// Version 1 of the API.
 pub mod v1 {

@@ -141,9 +141,10 @@ impl Client {
         positions: fn(&A) -> &[proto::Position],
     ) -> Result<A>
     where
-        Q: Clone,
-        S: Fn(Link, Request<Q>) -> F,
-        F: Future<Output = Result<Response<A>, Status>>,
+        Q: Clone + Send,
+        A: Send + 'static,
+        S: Fn(Link, Request<Q>) -> F + Send,
+        F: Future<Output = Result<Response<A>, Status>> + Send,
     {
         let answer = self.call_at(aim.0.as_ref(), message, send).await?;
         self.advance_session(positions(&answer));

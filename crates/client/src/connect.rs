@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::key_source::KeySource;
 use crate::link::{Link, LinkOptions, PING_PAUSE};
 use crate::proto;
-use crate::retry::{Failed, Listener, Retry};
+use crate::retry::{Failed, Listener, Retry, RetryBudget};
 use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
 use rand::rngs::SmallRng;
@@ -22,6 +22,11 @@ use tonic::transport::{Certificate, Identity};
 use tonic::{Code, Request, Response, Status};
 use vicinal_types::{RequestId, limits};
 
+/// An answer of any type.
+type Untyped = Box<dyn std::any::Any + Send>;
+
+type Attempt<'a> = Pin<Box<dyn Future<Output = Result<Response<Untyped>, Status>> + Send + 'a>>;
+
 /// A connection to a server, or to the nodes of a cluster. Clones are cheap, and share the
 /// connections and the session. A connection is made again when it breaks.
 #[derive(Clone)]
@@ -29,6 +34,7 @@ pub struct Client {
     shared: Arc<Shared>,
     database: String,
     timeout: Option<Duration>,
+    write_timeout_ms: u32,
     traceparent: Option<AsciiMetadataValue>,
     pub(crate) consistency: proto::Consistency,
     pub(crate) balance: proto::Balance,
@@ -41,6 +47,7 @@ struct Shared {
     address: String,
     message_bytes: usize,
     retry: Retry,
+    retry_budget: RetryBudget,
     listener: Option<Listener>,
     /// This lock guards only the generator, and is held for one draw.
     random: Mutex<SmallRng>,
@@ -115,6 +122,14 @@ impl Client {
         self
     }
 
+    /// Tells the server how much time each write has. The server then refuses one that would be late,
+    /// or answers `DEADLINE_EXCEEDED`. Unlike after a timeout of the client, no write is still unread then.
+    #[must_use]
+    pub fn with_write_timeout(mut self, timeout: Duration) -> Self {
+        self.write_timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
+        self
+    }
+
     /// Uses another consistency for reads that name none. The session stays the same.
     #[must_use]
     pub fn with_consistency(mut self, consistency: proto::Consistency) -> Self {
@@ -140,7 +155,7 @@ impl Client {
     /// Options with a new request id, so that a retried write applies exactly once.
     pub(crate) fn write_options(&self) -> Option<proto::WriteOptions> {
         let RequestId(id) = self.request_id();
-        Some(proto::WriteOptions { request_id: id.to_vec(), timeout_ms: 0 })
+        Some(proto::WriteOptions { request_id: id.to_vec(), timeout_ms: self.write_timeout_ms })
     }
 
     /// Draws the id that makes a write happen once, however often it is sent.
@@ -168,9 +183,10 @@ impl Client {
     /// message must be safe to repeat: a read, or a write with a request id.
     pub(crate) async fn call<Q, A, S, F>(&self, message: Q, send: S) -> Result<A>
     where
-        Q: Clone,
-        S: Fn(Link, Request<Q>) -> F,
-        F: Future<Output = Result<Response<A>, Status>>,
+        Q: Clone + Send,
+        A: Send + 'static,
+        S: Fn(Link, Request<Q>) -> F + Send,
+        F: Future<Output = Result<Response<A>, Status>> + Send,
     {
         Ok(self.call_at(None, message, send).await?)
     }
@@ -183,33 +199,68 @@ impl Client {
         send: S,
     ) -> Result<A, Failed>
     where
-        Q: Clone,
-        S: Fn(Link, Request<Q>) -> F,
+        Q: Clone + Send,
+        A: Send + 'static,
+        S: Fn(Link, Request<Q>) -> F + Send,
+        F: Future<Output = Result<Response<A>, Status>> + Send,
+    {
+        let mut requests = self.requests(message);
+        let send = move |link, is_last| -> Attempt<'_> {
+            let answer = send(link, requests(is_last));
+            Box::pin(async move { Ok(answer.await?.map(|answer| Box::new(answer) as _)) })
+        };
+        let answer = self.repeat_untyped(target, Box::new(send)).await?;
+        Ok(*answer.downcast().expect("every attempt gives this type"))
+    }
+
+    /// Makes the request of each attempt. Only one that may be repeated pays for a copy.
+    pub(crate) fn requests<Q: Clone>(&self, message: Q) -> impl FnMut(bool) -> Request<Q> {
+        let mut message = Some(message);
+        move |is_last| {
+            let copy = if is_last { message.take() } else { message.clone() };
+            self.request(copy.expect("only the last attempt takes it"))
+        }
+    }
+
+    /// [`repeat`](Self::repeat) for all calls of this crate, so that it is compiled once.
+    #[inline(never)]
+    fn repeat_untyped<'a>(
+        &'a self,
+        target: Option<&'a Target>,
+        send: Box<dyn FnMut(Link, bool) -> Attempt<'a> + Send + 'a>,
+    ) -> Pin<Box<dyn Future<Output = Result<Untyped, Failed>> + Send + 'a>> {
+        Box::pin(self.repeat(target, send))
+    }
+
+    /// Makes attempts until one counts. `send` hears whether its attempt is surely the last.
+    pub(crate) async fn repeat<A, F>(
+        &self,
+        target: Option<&Target>,
+        mut send: impl FnMut(Link, bool) -> F,
+    ) -> Result<A, Failed>
+    where
         F: Future<Output = Result<Response<A>, Status>>,
     {
         let (retries, start) = (self.shared.retry.retries, Instant::now());
-        let mut message = Some(message);
         let (mut attempt, mut source) = (0, self.shared.key_source.as_deref());
         loop {
             let key = source.map(|source| (source, source.version()));
             let began = Instant::now();
             let outcome = match &self.shared.servers {
                 Servers::One(link) => {
-                    // Only an attempt that may be repeated pays for a copy.
-                    let is_last = attempt == retries && key.is_none();
-                    let copy = if is_last { message.take() } else { message.clone() };
-                    let request = self.request(copy.expect("only the last attempt takes it"));
-                    let outcome = send(link.clone(), request).await;
+                    let outcome = send(link.clone(), attempt == retries && key.is_none()).await;
                     outcome.map_err(|status| Failed::new(&status, self.address()))
                 }
                 Servers::Several(nodes) => {
-                    let message = message.as_ref().expect("nothing takes it");
-                    let send = |link| send(link, self.request(message.clone()));
+                    let send = |link| send(link, false);
                     Box::pin(Attempts::new(nodes, target, retries > 0).run(send)).await
                 }
             };
             let failure = match outcome {
-                Ok(answer) => return Ok(answer.into_inner()),
+                Ok(answer) => {
+                    self.shared.retry_budget.note_answer();
+                    return Ok(answer.into_inner());
+                }
                 Err(failure) => Failed { error: self.explained(failure.error), ..failure },
             };
             if let Some((of, version)) =
@@ -239,7 +290,8 @@ impl Client {
             self.timeout.is_some_and(|limit| start.elapsed().saturating_add(wait) > limit);
         // A node of a cluster has waited for a leader itself before it refuses.
         let has_waited = self.nodes().is_some() && matches!(failure.error, Error::Refused { .. });
-        (!is_late || hint.is_none() && !has_waited).then_some(wait)
+        let is_in_time = !is_late || hint.is_none() && !has_waited;
+        (is_in_time && self.shared.retry_budget.allows(failure)).then_some(wait)
     }
 
     /// Returns the link for a call that must be sent only once. Of several nodes, it takes one
@@ -506,12 +558,21 @@ impl ClientBuilder {
             address: address.to_owned(),
             message_bytes: self.link.message_bytes,
             retry: self.retry,
+            retry_budget: RetryBudget::default(),
             listener: self.listener,
             random: Mutex::new(SmallRng::from_os_rng()),
             session: Mutex::default(),
         });
         let Self { database, timeout, consistency, balance, .. } = self;
-        Ok(Client { shared, database, timeout, traceparent: None, consistency, balance })
+        Ok(Client {
+            shared,
+            database,
+            timeout,
+            write_timeout_ms: 0,
+            traceparent: None,
+            consistency,
+            balance,
+        })
     }
 }
 

@@ -62,7 +62,9 @@ impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
         let send = |link: Link, request| async move {
             link.dynamic().await?.unary(request, self.path.clone(), self.codec.clone()).await
         };
-        Ok(self.client.call_at(self.aim.0.as_ref(), message, send).await?)
+        let mut requests = self.client.requests(message);
+        let send = |link, is_last| send(link, requests(is_last));
+        Ok(self.client.repeat(self.aim.0.as_ref(), send).await?)
     }
 
     /// Calls a method that streams its answers.
@@ -78,7 +80,9 @@ impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
             Ok(if is_export { Renewed::export(link, answer) } else { answer.map(Renewed::never) })
         };
         self.client.refresh_key().await;
-        let stream = self.client.call_at(self.aim.0.as_ref(), message, send).await?;
+        let mut requests = self.client.requests(message);
+        let send = |link, is_last| send(link, requests(is_last));
+        let stream = self.client.repeat(self.aim.0.as_ref(), send).await?;
         Ok(Answers { stream, client: self.client.clone() })
     }
 }

@@ -5,7 +5,9 @@ mod wire;
 use crate::credentials::{Authorization, Credentials};
 use crate::error::{Error, Result, root, with_tls_hint};
 use crate::key_source::KeySource;
-use crate::proto;
+use crate::proto::{self, snapshots_client::SnapshotsClient};
+use bytes::Bytes;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -17,6 +19,7 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status};
 use tonic_health::pb::health_client::HealthClient;
+use vicinal_api::{Sent, Untyped};
 use wire::Wire;
 
 /// Bytes in flight on a stream before the receiver has to confirm: a batch of
@@ -39,6 +42,9 @@ const CONNECTIONS_MAX: usize = 65_535;
 
 /// A connection whose requests all carry the credentials.
 type Channel = InterceptedService<Wire, Authorization>;
+
+/// A call that is under way.
+pub(crate) type Answer<A> = Pin<Box<dyn Future<Output = Result<Response<A>, Status>> + Send>>;
 
 /// The connections to one server. Each is made again when it breaks.
 #[derive(Clone)]
@@ -140,28 +146,27 @@ impl LinkOptions {
     }
 }
 
-/// Defines a function that turns a link into the stub of a service.
-macro_rules! stub {
-    ($name:ident, $module:ident, $client:ident) => {
-        pub(crate) fn $name(self) -> proto::$module::$client<Channel> {
-            let stub = proto::$module::$client::new(self.channel)
-                .max_decoding_message_size(self.message_bytes)
-                .max_encoding_message_size(self.message_bytes);
-            if self.compresses { stub.accept_compressed(CompressionEncoding::Zstd) } else { stub }
+/// Defines functions that turn a link into the stub of a service.
+macro_rules! stubs {
+    ($($name:ident: $stub:ident),+) => {$(
+        pub(crate) fn $name(self) -> proto::$stub {
+            proto::$stub(self)
         }
-    };
+    )+};
 }
 
 impl Link {
-    stub!(access, access_client, AccessClient);
-    stub!(admin, admin_client, AdminClient);
-    stub!(cluster, cluster_client, ClusterClient);
-    stub!(collections, collections_client, CollectionsClient);
-    stub!(rows, rows_client, RowsClient);
-    stub!(search, search_client, SearchClient);
-    stub!(snapshots, snapshots_client, SnapshotsClient);
-    stub!(store, store_client, StoreClient);
-    stub!(trials, trials_client, TrialsClient);
+    stubs!(access: AccessStub, admin: AdminStub, cluster: ClusterStub, collections: CollectionsStub);
+    stubs!(rows: RowsStub, search: SearchStub, snapshots: SnapshotsStub, store: StoreStub);
+    stubs!(trials: TrialsStub);
+
+    /// The calls of snapshots that stream their progress.
+    pub(crate) fn snapshot_jobs(self) -> SnapshotsClient<Channel> {
+        let stub = SnapshotsClient::new(self.channel)
+            .max_decoding_message_size(self.message_bytes)
+            .max_encoding_message_size(self.message_bytes);
+        if self.compresses { stub.accept_compressed(CompressionEncoding::Zstd) } else { stub }
+    }
 
     pub(crate) fn key_source(&self) -> Option<Arc<KeySource>> {
         self.key_source.clone()
@@ -178,18 +183,27 @@ impl Link {
         Ok(stub)
     }
 
-    /// Calls a method with a request of today's API, which the stubs of `proto` do not take.
-    pub(crate) async fn unary<Q, A>(
-        self,
-        path: &'static str,
-        request: Request<Q>,
-    ) -> Result<Response<A>, Status>
+    /// Calls a method with one answer.
+    pub(crate) fn unary<Q, A>(self, path: &'static str, request: Request<Q>) -> Answer<A>
     where
         Q: prost::Message + 'static,
         A: prost::Message + Default + 'static,
     {
-        let (path, codec) = (PathAndQuery::from_static(path), vicinal_api::SizedCodec::default());
-        self.dynamic().await?.unary(request, path, codec).await
+        let call = self.untyped(path, request.map(Sent::new));
+        Box::pin(async move {
+            let (headers, message, extensions) = call.await?.into_parts();
+            // gRPC prescribes this code for a message that cannot be decoded.
+            let message =
+                A::decode(message).map_err(|error| Status::internal(error.to_string()))?;
+            Ok(Response::from_parts(headers, message, extensions))
+        })
+    }
+
+    /// An async function would be compiled again in each crate that waits for it.
+    #[inline(never)]
+    fn untyped(self, path: &'static str, request: Request<Sent>) -> Answer<Bytes> {
+        let path = PathAndQuery::from_static(path);
+        Box::pin(async move { self.dynamic().await?.unary(request, path, Untyped).await })
     }
 
     /// Succeeds if the server says that it serves, and returns the answer's headers. It needs no right.

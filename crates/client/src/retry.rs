@@ -2,15 +2,22 @@
 
 use crate::error::Error;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
-use tonic::Status;
+use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
+
+/// How the refusals of an overloaded server begin.
+const OVERLOADED: &str = "the server is overloaded";
 
 /// The number of retries and the delays between them.
 ///
 /// A call is retried after `UNAVAILABLE`, a broken connection, or a refusal with a retry delay
 /// (`google.rpc.RetryInfo`, sent for full memory or a quota). Writes carry a request id, so a
 /// retried write applies only once.
+///
+/// At an overloaded server, a client makes 100 retries, and then one for every ten answered calls.
 ///
 /// With several addresses, an attempt tries each live node before it counts as failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +66,35 @@ impl Retry {
     }
 }
 
+/// Bounds the retries of one client at a server that is overloaded. They would only add to its load.
+#[derive(Debug, Default)]
+pub(crate) struct RetryBudget {
+    /// In tenths of a retry.
+    spent: AtomicU32,
+}
+
+impl RetryBudget {
+    /// One retry for so many calls that were answered.
+    const CALLS_PER_RETRY: u32 = 10;
+    /// Retries that a client may make in a row.
+    const BURST: u32 = 100;
+
+    pub(crate) fn note_answer(&self) {
+        let _is_full = self.spent.fetch_update(Relaxed, Relaxed, |spent| spent.checked_sub(1));
+    }
+
+    /// Says whether a failure may be retried, and counts that.
+    pub(crate) fn allows(&self, failure: &Failed) -> bool {
+        let is_overload = matches!(
+            &failure.error,
+            Error::Refused { code: Code::ResourceExhausted, message } if message.starts_with(OVERLOADED)
+        );
+        let most = Self::BURST * Self::CALLS_PER_RETRY;
+        let spend = |spent| Some(spent + Self::CALLS_PER_RETRY).filter(|spent| *spent <= most);
+        !is_overload || self.spent.fetch_update(Relaxed, Relaxed, spend).is_ok()
+    }
+}
+
 impl Failed {
     pub(crate) fn new(status: &Status, address: &str) -> Self {
         let retry_after = status.get_details_retry_info().and_then(|info| info.retry_delay);
@@ -99,6 +135,21 @@ mod tests {
         check(10, 0.0, 1_000);
         check(u32::MAX, 0.0, 1_000);
         assert!(retry.wait(3, None, 0.999) < Duration::from_millis(800));
+    }
+
+    #[test]
+    fn an_overloaded_server_gets_one_retry_for_ten_answers() {
+        let refusal = |message: &str| Failed::new(&Status::resource_exhausted(message), "there");
+        let (budget, overload) =
+            (RetryBudget::default(), refusal("the server is overloaded: 9 ms"));
+        let retries = || (0..1_000).filter(|_| budget.allows(&overload)).count();
+        assert_eq!(retries(), 100);
+        (0..50).for_each(|_| budget.note_answer());
+        assert_eq!(retries(), 5);
+        assert!(
+            budget.allows(&refusal("a quota is used up")),
+            "a load waits for as long as it takes"
+        );
     }
 
     #[test]

@@ -29,7 +29,7 @@ impl Client {
             request.database = self.database();
         }
         let answers =
-            self.live_link().await?.snapshots().create_snapshot(self.unhurried(request)).await;
+            self.live_link().await?.snapshot_jobs().create_snapshot(self.unhurried(request)).await;
         let step = |answer: proto::CreateSnapshotResponse| step(answer.snapshot, answer.progress);
         self.last(answers, step, progress).await
     }
@@ -57,7 +57,7 @@ impl Client {
         progress: impl FnMut(&proto::SnapshotProgress),
     ) -> Result<Vec<proto::RestoredCollection>> {
         let answers =
-            self.live_link().await?.snapshots().restore_snapshot(self.unhurried(request)).await;
+            self.live_link().await?.snapshot_jobs().restore_snapshot(self.unhurried(request)).await;
         let step = |answer: proto::RestoreSnapshotResponse| step(answer.restored, answer.progress);
         Ok(self.last(answers, step, progress).await?.collections)
     }
@@ -74,7 +74,7 @@ impl Client {
     ) -> Result<proto::VerifiedSnapshot> {
         let (store, snapshot) = (store.to_owned(), snapshot.to_owned());
         let request = self.unhurried(proto::VerifySnapshotRequest { store, snapshot });
-        let answers = self.live_link().await?.snapshots().verify_snapshot(request).await;
+        let answers = self.live_link().await?.snapshot_jobs().verify_snapshot(request).await;
         let step = |answer: proto::VerifySnapshotResponse| step(answer.verified, answer.progress);
         self.last(answers, step, progress).await
     }

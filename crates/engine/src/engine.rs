@@ -79,15 +79,10 @@ impl Engine {
         let EngineOptions { disk, directory, clock, .. } = options.clone();
         let (lock, identity) = take_directory(&options)?;
         let pools = Arc::new(start_pools(&options, threads)?);
-        let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
+        let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max, &clock);
         let background =
             opening::start_background(&options, threads, &pools, (&queues.searches, &identity))?;
-        let far = FarPool::start(
-            background.tiers(),
-            threads,
-            options.searches_waiting_max,
-            options.prepare_far_thread,
-        );
+        let far = FarPool::start(background.tiers(), threads, &options);
         let far = far.inspect_err(|_| background.stop())?;
         let resources = Arc::new(Resources::new(&options, &background, far));
         let (stored, (node, peers)) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
@@ -143,6 +138,11 @@ impl Engine {
     /// Why writes are refused until a restart, if they are.
     pub fn failure(&self) -> Option<String> {
         self.inner.node.failure()
+    }
+
+    /// The bytes of memory that the node may use.
+    pub fn memory_limit_bytes(&self) -> u64 {
+        self.inner.background.budget().limit()
     }
 
     /// How full memory is.

@@ -109,7 +109,9 @@ pub use search::{MergedHits, PartHits, Window, merge_hits, merge_pages};
 pub use start::joining::{identity_of, join};
 pub use trees::Rounds;
 pub use vicinal_cluster::{Incarnation, Lane, NodeCounts, Transport};
-pub use vicinal_exec::{AdmissionStats, NodeStats, Topology, memory_limit};
+pub use vicinal_exec::{
+    AdmissionStats, Ahead, NodeStats, OVERLOADED, Pace, Topology, memory_limit,
+};
 pub use vicinal_filter::RowFilter;
 pub use vicinal_index::{DeviceState, Work};
 pub use vicinal_machine::Measured;

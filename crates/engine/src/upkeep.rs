@@ -102,6 +102,7 @@ impl Upkeep {
         self.background.set_index_bytes(sum.index_bytes);
         let used = self.components_with(sum).into_iter().map(|(_, bytes)| bytes).sum();
         self.budget().set_counted(used);
+        self.background.disk_room().set_for_deletes(sum.delete_room.bytes());
         // They will take room in the log, too.
         self.seal_for_the_disk(sum.unsealed_bytes + 2 * waiting as u64);
         if self.budget().pressure() == Pressure::Calm {

@@ -23,18 +23,27 @@ use std::sync::Arc;
 use vicinal_cluster::ProposeError;
 use vicinal_shard::command::Header;
 use vicinal_shard::{Missing, Shard, UpsertCondition, Write, WriteOutcome};
-use vicinal_types::{CollectionId, Error, GroupId, RequestId, Result, RowBatch, SlotRange, limits};
+use vicinal_types::{
+    Cancel, CollectionId, Error, GroupId, RequestId, Result, RowBatch, SlotRange, limits,
+};
 
 /// A write that may be proposed.
 pub(crate) struct Proposal {
     pub(crate) commands: Commands,
     /// The quota share reserved until the write has an outcome. `None` if no quota limits it.
     share: Option<Share>,
+    sending: Sending,
+    /// `None` if it cannot meet a split.
+    cut: Option<Cut>,
+}
+
+/// What all commands of a write take along.
+#[derive(Clone, Default)]
+struct Sending {
     /// The collection, if the commands go to their leaders on any node.
     forwarded: Option<CollectionId>,
     journal: Option<Arc<Journal>>,
-    /// `None` if it cannot meet a split.
-    cut: Option<Cut>,
+    cancel: Option<Cancel>,
 }
 
 /// The commands of a write.
@@ -64,6 +73,13 @@ impl CollectionHandle {
         }
     }
 
+    /// The same handle, whose writes stop trying their filters when `cancel` says so.
+    #[must_use]
+    pub fn writing_until(mut self, cancel: Cancel) -> Self {
+        self.terms.write_cancel = Some(cancel);
+        self
+    }
+
     /// Like [`write`](Self::write), but waits for the outcome.
     ///
     /// # Errors
@@ -81,7 +97,7 @@ impl CollectionHandle {
         let (proposal, [memory_bytes, disk_bytes]) =
             self.uncounted_proposal(live, write, request)?;
         self.engine.background().budget().add(memory_bytes);
-        if proposal.forwarded.is_none() {
+        if proposal.sending.forwarded.is_none() {
             self.engine.background().disk_room().admit(disk_bytes);
         }
         Ok(proposal)
@@ -141,9 +157,10 @@ impl CollectionHandle {
         let bytes = len as u64 + copied_bytes;
         let share = if makes_room { None } else { self.engine.share_of(&live, write, bytes)? };
         let cut = may_repeat.then(|| Cut { live: Arc::clone(&live), request, bytes: len });
-        let journal = self.terms.journal.clone();
+        let (journal, cancel) = (self.terms.journal.clone(), self.terms.write_cancel.clone());
+        let sending = Sending { forwarded, journal, cancel };
         let taken = [if is_local { bytes } else { copied_bytes }, bytes];
-        Ok((Proposal { commands, share, forwarded, journal, cut }, taken))
+        Ok((Proposal { commands, share, sending, cut }, taken))
     }
 
     /// Deletes the rows that expired at least an hour ago, if the wall clock has not jumped since.
@@ -173,8 +190,7 @@ impl CollectionHandle {
             (Some(_), Some(only)) => Commands::One(only.group, only.command.clone()),
             (None, Some(_)) => Commands::Cut(parts),
         };
-        let proposal =
-            Proposal { commands, share: None, forwarded: None, journal: None, cut: None };
+        let proposal = Proposal { commands, share: None, sending: Sending::default(), cut: None };
         Ok(self.engine.wait_for(|done| self.engine.propose(proposal, done))?.deleted)
     }
 }
@@ -250,14 +266,14 @@ fn replaced(live: &LiveCollection, rows: &RowBatch) -> Vec<Replaced> {
 impl Engine {
     /// Proposes the commands of a write to their shards.
     fn propose(&self, proposal: Proposal, done: Done<WriteOutcome>) {
-        let Proposal { commands, share, forwarded, journal, .. } = proposal;
+        let Proposal { commands, share, sending, .. } = proposal;
         let done = move |outcome| {
             // Release the share before the caller gets the outcome and sends its next write.
             drop(share);
             done(outcome);
         };
         match commands {
-            Commands::One(group, command) => self.send((forwarded, journal), group, command, done),
+            Commands::One(group, command) => self.send(sending, group, command, done),
             Commands::Cut(parts) => {
                 let apart = |WritePart { group, slots, command, places }| {
                     (Part { group, slots, places }, (group, command))
@@ -267,7 +283,7 @@ impl Engine {
                 for (at, (group, command)) in commands.into_iter().enumerate() {
                     let outcomes = Arc::clone(&outcomes);
                     let deliver = move |outcome| outcomes.deliver(at, outcome);
-                    self.send((forwarded, journal.clone()), group, command, deliver);
+                    self.send(sending.clone(), group, command, deliver);
                 }
             }
         }
@@ -276,7 +292,7 @@ impl Engine {
     /// Proposes a command here, or has it taken to its leader.
     fn send(
         &self,
-        (forwarded, journal): (Option<CollectionId>, Option<Arc<Journal>>),
+        Sending { forwarded, journal, cancel }: Sending,
         group: GroupId,
         command: Bytes,
         done: impl FnOnce(Result<WriteOutcome>) + Send + 'static,
@@ -289,11 +305,13 @@ impl Engine {
         let Some(collection) = forwarded else {
             journal.inspect(|journal| journal.note_attempt(group, self.node_id()));
             let (node, proposed) = (self.node().clone(), command.clone());
-            return self.catalogue().before_proposing(group, &command, move |ready| match ready {
-                Ok(()) => {
-                    node.propose(group, proposed, Box::new(|outcome| done(outcome_of(outcome))))
+            return self.catalogue().before_proposing(group, &command, cancel, move |ready| {
+                match ready {
+                    Ok(()) => {
+                        node.propose(group, proposed, Box::new(|outcome| done(outcome_of(outcome))))
+                    }
+                    Err(error) => done(Err(error)),
                 }
-                Err(error) => done(Err(error)),
             });
         };
         let reply = |applied: Result<Applied>| {

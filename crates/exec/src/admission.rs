@@ -7,21 +7,19 @@
 //! running work is limited to the capacity that is still free, as a network switch shares memory
 //! between ports. One tenant alone gets half of the limit and two get a third each, which leaves
 //! room for a newcomer. Before a search is refused, waiting searches past their deadline are
-//! dropped.
+//! dropped. A search with a deadline is also refused if the [`Pace`] of the queue would make it late.
 
+use crate::pace::{Ahead, OVERLOADED, Pace, RETRY_MIN, TooLate};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::ops::Add;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_types::{Cancel, Error, Stopped};
+use vicinal_types::{Cancel, Clock, Error, Stopped};
 
 /// Number of tenants that are tracked before idle ones are removed.
 const TENANTS_KEPT: usize = 64;
-
-/// The shortest retry delay. Earlier retries cost more than they save.
-const RETRY_MIN: Duration = Duration::from_millis(1);
 
 /// The queue in front of the search pools. Clones are handles to the same queue.
 #[derive(Clone, Debug)]
@@ -42,7 +40,7 @@ pub struct Permit {
 /// Too much work is already waiting or running.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the request is predicted to take {} ms of a thread and was refused: those of database `{tenant}` that wait or run take {} ms, those of all databases {} ms, of at most {} ms (search.max_waiting_us for each thread); come again in {} ms or ask for less",
+    "{OVERLOADED}: the request is predicted to take {} ms of a thread and was refused: those of database `{tenant}` that wait or run take {} ms, those of all databases {} ms, of at most {} ms (search.max_waiting_us for each thread); come again in {} ms or ask for less",
     millis(*.nanos), millis(*.tenant_nanos), millis(*.all_nanos), millis(*.limit_nanos),
     .retry_after.as_millis()
 )]
@@ -93,8 +91,8 @@ type Job = Box<dyn FnOnce(Result<Permit, Stopped>) + Send>;
 /// A search's position in its pool's queue: its virtual start time, then its number.
 type Turn = (u64, u64);
 
-#[derive(Debug)]
 struct Inner {
+    clock: Arc<dyn Clock>,
     limit_nanos: u64,
     threads: u64,
     /// Rank: a leaf, no job runs while it is held.
@@ -118,6 +116,8 @@ struct State {
     latest: u64,
     /// The tenant count at which idle tenants are removed.
     tenants_max: usize,
+    /// How fast predicted time leaves the queues. None while nothing waits.
+    pace: Option<Pace>,
 }
 
 /// The state of one tenant.
@@ -127,6 +127,8 @@ struct Account {
     ends: u64,
     /// Predicted time of the tenant's waiting and running searches.
     nanos: u64,
+    /// The part of it that waits.
+    waiting_nanos: u64,
 }
 
 /// A search that waits.
@@ -139,18 +141,37 @@ struct Waiting {
 impl Admission {
     /// Admits searches up to a total predicted time of `limit`, for `threads` threads in `pools`
     /// pools.
-    pub fn new(limit: Duration, threads: usize, pools: usize) -> Self {
+    pub fn new(limit: Duration, threads: usize, pools: usize, clock: Arc<dyn Clock>) -> Self {
         let state = State {
             queues: (0..pools).map(|_| BTreeMap::new()).collect(),
             tenants_max: TENANTS_KEPT,
             ..State::default()
         };
         let inner = Inner {
+            clock,
             limit_nanos: nanos(limit),
             threads: threads.max(1) as u64,
             state: Mutex::new(state),
         };
         Self { inner: Arc::new(inner) }
+    }
+
+    /// Refuses a tenant's search that would wait for too much of its time.
+    ///
+    /// # Errors
+    /// [`TooLate`] with the predicted wait.
+    pub fn check_wait(&self, tenant: &str, cancel: &Cancel) -> Result<(), TooLate> {
+        let mut state = self.inner.state.lock();
+        let Some(pace) = state.pace.filter(|_| cancel.deadline().is_some()) else { return Ok(()) };
+        // Every other tenant gets as much of the threads as this one, while it has searches.
+        let own = state.tenants.get(tenant).map_or(0, |account| account.waiting_nanos);
+        let work = state.tenants.values().map(|account| account.waiting_nanos.min(own)).sum();
+        if work == 0 {
+            return Ok(());
+        }
+        let ahead = Ahead { work, since: pace.since() };
+        pace.admit(ahead, cancel.time_left(), self.inner.clock.now())
+            .inspect_err(|_| state.refused += 1)
     }
 
     /// Admits a tenant's search without waiting. If expired searches are dropped to make room,
@@ -204,6 +225,10 @@ impl Admission {
         if let Some(deadline) = cancel.deadline() {
             state.deadlines.insert((deadline, number), (pool, turn));
         }
+        if let Some(account) = state.tenants.get_mut(&permit.tenant) {
+            account.waiting_nanos += permit.nanos;
+        }
+        state.pace.get_or_insert_with(|| Pace::new(self.inner.clock.now()));
         state.queues[pool].insert(turn, Waiting { job: Box::new(job), permit, cancel });
     }
 
@@ -215,6 +240,10 @@ impl Admission {
             state.deadlines.remove(&(deadline, number));
         }
         state.now = state.now.max(begins);
+        state.note_left(&next.permit);
+        if let Some(pace) = &mut state.pace {
+            pace.note(next.permit.nanos, self.inner.clock.now());
+        }
         drop(state);
         (next.job)(Ok(next.permit));
     }
@@ -264,7 +293,18 @@ impl State {
             first.remove();
             late.extend(self.queues[pool].remove(&turn).map(|waiting| (waiting, stopped)));
         }
+        late.iter().for_each(|(waiting, _)| self.note_left(&waiting.permit));
         late
+    }
+
+    /// Notes that a search has left its queue.
+    fn note_left(&mut self, permit: &Permit) {
+        if let Some(account) = self.tenants.get_mut(&permit.tenant) {
+            account.waiting_nanos -= permit.nanos;
+        }
+        if self.queues.iter().all(BTreeMap::is_empty) {
+            self.pace = None;
+        }
     }
 
     /// Registers a tenant, and removes tenants that have no work left.
@@ -319,6 +359,12 @@ impl Waiting {
     fn give_up(self, stopped: Stopped) {
         drop(self.permit);
         (self.job)(Err(stopped));
+    }
+}
+
+impl fmt::Debug for Inner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Inner").field("state", &self.state).finish_non_exhaustive()
     }
 }
 

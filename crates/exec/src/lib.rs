@@ -18,10 +18,11 @@
 //! use std::sync::mpsc;
 //! use std::time::Duration;
 //! use vicinal_exec::{Admission, PoolOptions, Pools, Topology};
-//! use vicinal_types::Cancel;
+//! use vicinal_types::{Cancel, SystemClock};
 //!
 //! let pools = Pools::new(&Topology::detect(), &PoolOptions::default())?;
-//! let admission = Admission::new(Duration::from_secs(1), pools.search_threads(), 1);
+//! let clock = std::sync::Arc::new(SystemClock);
+//! let admission = Admission::new(Duration::from_secs(1), pools.search_threads(), 1, clock);
 //! let (sender, receiver) = mpsc::channel();
 //! let permit = admission.enter("tenant", Duration::from_millis(2))?;
 //! admission.queue(0, permit, Cancel::never(), move |_permit| {
@@ -35,6 +36,7 @@
 mod admission;
 mod memory;
 mod nodes;
+mod pace;
 mod pools;
 mod topology;
 mod units;
@@ -43,6 +45,7 @@ mod workers;
 pub use admission::{Admission, AdmissionStats, Overloaded, Permit};
 pub use memory::memory_limit;
 pub use nodes::{Home, NodeStats};
+pub use pace::{Ahead, OVERLOADED, Pace, TooLate};
 pub use pools::{GROW_NICE, PoolError, PoolOptions, Pools};
 pub use topology::{NumaNode, Topology, TopologyError};
 pub use units::Units;

@@ -1,5 +1,6 @@
 //! How much memory the process may use: the machine's memory, or its control group's limit.
 
+use rustix::process::{Resource, getrlimit};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -9,10 +10,11 @@ const MOUNT: &str = "/sys/fs/cgroup";
 /// Bytes of memory that the process may use. This is the least of the machine's memory and the
 /// limits of the process's control group and its ancestors. The limits of version 2 are
 /// `memory.max` and `memory.high`, above which the system throttles the process. The limit of
-/// version 1 is `memory.limit_in_bytes`.
+/// version 1 is `memory.limit_in_bytes`. `ulimit -d` counts too.
 pub fn memory_limit() -> u64 {
     let system = rustix::system::sysinfo();
     let total = system.totalram as u64 * u64::from(system.mem_unit.max(1));
+    let total = total.min(getrlimit(Resource::Data).current.unwrap_or(u64::MAX));
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let files = limit_files(Path::new(MOUNT), &groups);
     // A missing file means that the limit is not set.

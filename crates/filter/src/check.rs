@@ -10,19 +10,24 @@ mod words;
 
 pub use words::{WordTest, WordsWanted};
 
+use crate::allowance::Allowance;
 use crate::error::{FilterError, Span, suggestion};
 use crate::expression::Expression;
 use crate::number::Comparison;
-use crate::pattern::{Like, LikeShape, Regex};
+use crate::pattern::{Like, LikeShape};
 use crate::plan::function::Function;
 use crate::plan::operand::{ColumnRef, Computed, Kind, Operand};
 use crate::plan::{Condition, Leaf, Plan, Set, Test};
+use crate::regex::Regex;
 use crate::row_filter::RowFilter;
 use crate::tree::{Node, NodeKind, Operator, is_within};
 use crate::value::{Parameters, Value};
 use compare::Term;
 use std::collections::HashSet;
 use vicinal_types::{ArrayItem, ScalarType, Schema, limits};
+
+/// A test of a constant that may take more steps is left to the evaluation, which has a deadline.
+const FOLDED_STEPS_MAX: usize = 1_024;
 
 /// Checks a filter against a schema and brings it into the form that is evaluated.
 ///
@@ -33,8 +38,9 @@ pub(crate) fn check(
     schema: &Schema,
     parameters: &Parameters,
     now: i64,
+    allowance: Allowance,
 ) -> Result<(Plan, Vec<WordTest>), FilterError> {
-    let mut checker = Checker::new(expression, schema, parameters, now);
+    let mut checker = Checker { allowance, ..Checker::new(expression, schema, parameters, now) };
     let plan = checker.condition(expression.root(), false)?;
     checker.check_parameters("filter")?;
     Ok((plan, checker.words))
@@ -67,6 +73,7 @@ struct Checker<'a> {
     parameters: &'a Parameters,
     now: i64,
     used: HashSet<&'a str>,
+    allowance: Allowance,
     pattern_count: usize,
     words: Vec<WordTest>,
     /// The names of a formula's scores. None for a filter.
@@ -85,7 +92,9 @@ fn leaf(column: ColumnRef, scalar: ScalarType, test: Test, is_negated: bool) -> 
 
 /// The plan of a test of strings.
 fn text_plan(operand: Operand, test: Test, is_negated: bool) -> Plan {
-    if let Operand::Constant(Value::Text(text)) = &operand {
+    if let Operand::Constant(Value::Text(text)) = &operand
+        && test.steps(text.len()) <= FOLDED_STEPS_MAX
+    {
         return Plan::Constant(test.passes_text(text.as_bytes()) != is_negated);
     }
     match compare::column_of(&operand) {
@@ -113,6 +122,7 @@ impl<'a> Checker<'a> {
             parameters,
             now,
             used: HashSet::new(),
+            allowance: Allowance::of_request(parameters),
             pattern_count: 0,
             words: Vec::new(),
             scores: None,
@@ -295,6 +305,20 @@ impl<'a> Checker<'a> {
         }
     }
 
+    /// The text of a pattern.
+    fn pattern(&mut self, node: &'a Node, what: &str) -> Result<String, FilterError> {
+        let text = self.text(node, what)?;
+        self.allowance
+            .take_pattern(text.len())
+            .or_else(|what| self.fail(node.span.clone(), what))?;
+        Ok(text)
+    }
+
+    /// Counts the memory of what a node has become.
+    fn charge(&mut self, node: &Node, bytes: usize) -> Result<(), FilterError> {
+        self.allowance.take_constant(bytes).or_else(|what| self.fail(node.span.clone(), what))
+    }
+
     fn count_pattern(&mut self, span: &Span) -> Result<(), FilterError> {
         self.pattern_count += 1;
         let max = limits::FILTER_PATTERNS_MAX;
@@ -311,9 +335,9 @@ impl<'a> Checker<'a> {
         is_negated: bool,
     ) -> Result<Plan, FilterError> {
         let operand = self.string(value)?;
-        let spelled = self.text(pattern, "a regular expression")?;
+        let spelled = self.pattern(pattern, "a regular expression")?;
         self.count_pattern(&pattern.span)?;
-        let regex = match Regex::new(&spelled) {
+        let regex = match Regex::new(&spelled, &mut self.allowance) {
             Ok(regex) => regex,
             Err(what) => return self.fail(pattern.span.clone(), what),
         };
@@ -328,7 +352,7 @@ impl<'a> Checker<'a> {
         is_negated: bool,
     ) -> Result<Plan, FilterError> {
         let operand = self.string(value)?;
-        let spelled = self.text(pattern, "the pattern of a `like`")?;
+        let spelled = self.pattern(pattern, "the pattern of a `like`")?;
         let mut escape_by = '\\';
         if let Some(node) = escape {
             let text = self.text(node, "the escape character")?;
@@ -341,8 +365,8 @@ impl<'a> Checker<'a> {
         self.count_like(&spelled, &pattern.span)?;
         let ignores_case = operator == Operator::Ilike;
         let parse = if ignores_case { Like::lower_shape } else { Like::shape };
-        let shape =
-            parse(&spelled, escape_by).or_else(|what| self.fail(pattern.span.clone(), what))?;
+        let shape = parse(&spelled, escape_by, &mut self.allowance)
+            .or_else(|what| self.fail(pattern.span.clone(), what))?;
         // Indexes can answer `lower(a) like 'b'` as they answer `ilike`.
         if let Some(inner) = lowered(&operand).or(ignores_case.then_some(&operand)) {
             return Ok(text_plan(inner.clone(), Test::Like(Like::of_lower(shape)), is_negated));

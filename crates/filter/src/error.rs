@@ -6,6 +6,9 @@ use std::ops::Range;
 /// Characters of the text that an error shows.
 const EXCERPT_CHARS_MAX: usize = 76;
 
+/// Names among which a suggestion is looked for.
+const COMPARED_NAMES_MAX: usize = 1_024;
+
 /// A byte range in a filter's text.
 pub(crate) type Span = Range<usize>;
 
@@ -105,6 +108,9 @@ impl From<FilterError> for vicinal_types::Error {
 
 /// " did you mean …" for the nearest of `names`, if one is near.
 pub(crate) fn suggestion<'a>(name: &str, names: impl Iterator<Item = &'a str>) -> String {
+    // A request may bring any number of names of any length, and each pair takes their product.
+    let is_short = |name: &&str| name.len() <= vicinal_types::limits::NAME_BYTES_MAX;
+    let names = names.filter(is_short).take(if is_short(&name) { COMPARED_NAMES_MAX } else { 0 });
     let lower = name.to_lowercase();
     let distance = |other: &str| strsim::osa_distance(&lower, &other.to_lowercase());
     let nearest = names.map(|other| (distance(other), other)).min();

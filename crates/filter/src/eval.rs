@@ -17,6 +17,7 @@ use crate::place::Place;
 use crate::plan::circle::{Circle, Circled, Places};
 use crate::plan::operand::{ColumnRef, Operand};
 use crate::plan::{Condition, Leaf, Plan, Test};
+use crate::watch;
 use arrow_array::{Array, ArrayRef};
 use arrow_buffer::NullBuffer;
 use bits::{BLOCK_ROWS, Bits, Block};
@@ -34,6 +35,9 @@ const ROWS_PER_VALUE: usize = 1_024;
 
 /// The same for documents, which must be parsed.
 const ROWS_PER_DOCUMENT: usize = 16_384;
+
+/// Bytes of indexes' answers that one evaluation holds. Further tests read their values.
+const ANSWER_BYTES_MAX: usize = 32 << 20;
 
 /// The indexes of some rows. `None` says that there is no answer.
 pub struct Indexes<'a> {
@@ -219,7 +223,8 @@ pub(crate) fn evaluate(
     if let Some(within) = within {
         check_rows("the set of rows asked for", within.len(), row_count)?;
     }
-    let mut task = Binder { columns, lookups, indexes }.bind(plan, None)?;
+    let mut task = Binder { columns, lookups, indexes, held: 0 }.bind(plan, None)?;
+    watch::check()?;
     if let Task::Rows(rows) = &mut task {
         within.inspect(|within| rows.intersect(within));
         *begun = Begun::default();
@@ -245,6 +250,7 @@ pub(crate) fn evaluate(
         }
         let mut found: Bits = [0; _];
         task.run(block, &mask, &mut found);
+        watch::check()?;
         words.extend_from_slice(&found[..block.len.div_ceil(64)]);
     }
     Ok(Bitmap::from_words(take(words), row_count))
@@ -278,6 +284,8 @@ struct Binder<'a, 'i> {
     columns: &'a Columns,
     lookups: &'a [Lookup],
     indexes: Indexes<'i>,
+    /// The answers of indexes that are kept beside other tasks.
+    held: usize,
 }
 
 impl<'a> Binder<'a, '_> {
@@ -287,7 +295,13 @@ impl<'a> Binder<'a, '_> {
             return Ok(Task::Constant(answer));
         }
         let row_count = self.columns.row_count;
-        let are_many = |one_in: usize| left.is_none_or(|left| left > row_count / one_in);
+        // An index's answer takes about a step for each word of its bitmap.
+        if !watch::spend(row_count / 64) {
+            watch::check()?;
+        }
+        let has_room = self.held * row_count / 8 < ANSWER_BYTES_MAX;
+        let are_many =
+            |one_in: usize| has_room && left.is_none_or(|left| left > row_count / one_in);
         match plan {
             Plan::Constant(value) => Ok(Task::Constant(*value)),
             Plan::And(plans) => self.and(plans, left),
@@ -302,8 +316,9 @@ impl<'a> Binder<'a, '_> {
                 let looked = are_many(ROWS_PER_DOCUMENT).then(|| (self.indexes.of_lookup)(lookup));
                 let Some(Looked { rows, unsure }) = looked.flatten() else { return Ok(read) };
                 check_rows("an index's answer", rows.len(), row_count)?;
+                self.held += usize::from(unsure.is_some());
                 let unsure = unsure.map(|unsure| Task::And(vec![Task::Rows(unsure), read]));
-                Ok(Task::chain(Some(rows), Vec::from_iter(unsure), Task::Or))
+                Ok(self.chain(Some(rows), Vec::from_iter(unsure), Task::Or))
             }
             Plan::Near { circle, bounds } => {
                 let task = ConditionTask::near(circle, self.columns.inputs())?;
@@ -320,7 +335,7 @@ impl<'a> Binder<'a, '_> {
 
     /// Completes an index's answer. Usually a few rows are unsure, and are tested at once.
     fn circled(
-        &self,
+        &mut self,
         Circled { mut rows, unsure }: Circled,
         task: ConditionTask<'a>,
     ) -> Result<Task<'a>, EvaluateError> {
@@ -330,6 +345,7 @@ impl<'a> Binder<'a, '_> {
             unsure.into_iter().filter(is_wanted).for_each(|row| _ = rows.insert(row));
             return Ok(Task::Rows(rows));
         }
+        self.held += 2;
         let mut left = Bitmap::new(rows.len());
         unsure.into_iter().for_each(|row| _ = left.insert(row));
         let read = Task::And(vec![Task::Rows(left), Task::Condition { task, is_negated: false }]);
@@ -363,7 +379,7 @@ impl<'a> Binder<'a, '_> {
             }
         }
         tasks.sort_by_key(|(at, _)| *at);
-        Ok(Task::chain(all, tasks.into_iter().map(|(_, task)| task).collect(), Task::And))
+        Ok(self.chain(all, tasks.into_iter().map(|(_, task)| task).collect(), Task::And))
     }
 
     fn or(&mut self, plans: &'a [Plan], left: Option<usize>) -> Result<Task<'a>, EvaluateError> {
@@ -375,7 +391,23 @@ impl<'a> Binder<'a, '_> {
                 (task, _) => tasks.push(task),
             }
         }
-        Ok(Task::chain(all, tasks, Task::Or))
+        Ok(self.chain(all, tasks, Task::Or))
+    }
+
+    /// A chain of the rows that indexes found, and of other tasks.
+    fn chain(
+        &mut self,
+        rows: Option<Bitmap>,
+        others: Vec<Task<'a>>,
+        join: fn(Vec<Task<'a>>) -> Task<'a>,
+    ) -> Task<'a> {
+        match rows {
+            Some(rows) if others.is_empty() => Task::Rows(rows),
+            Some(_) | None => {
+                self.held += usize::from(rows.is_some());
+                join(rows.map(Task::Rows).into_iter().chain(others).collect())
+            }
+        }
     }
 
     fn leaf(
@@ -417,14 +449,6 @@ impl<'a> Binder<'a, '_> {
 }
 
 impl Task<'_> {
-    /// A chain of the rows that indexes found, and of other tasks.
-    fn chain(rows: Option<Bitmap>, others: Vec<Self>, join: fn(Vec<Self>) -> Self) -> Self {
-        match rows {
-            Some(rows) if others.is_empty() => Self::Rows(rows),
-            Some(_) | None => join(rows.map(Self::Rows).into_iter().chain(others).collect()),
-        }
-    }
-
     /// Whether indexes have left no row of a block.
     fn rules_out(&self, block: Block) -> bool {
         let Self::And(tasks) = self else { return false };
@@ -435,6 +459,9 @@ impl Task<'_> {
 
     /// Sets `out` to the rows of `mask` that pass.
     fn run(&self, block: Block, mask: &Bits, out: &mut Bits) {
+        if !watch::spend(block.len) {
+            return;
+        }
         match self {
             Self::Constant(true) => *out = *mask,
             Self::Constant(false) => *out = [0; _],

@@ -2,9 +2,13 @@
 
 use crate::error::FilterError;
 use crate::tree::{Grammar, Node, NodeKind, Operator};
+use crate::value::Value;
 use crate::{parse, print};
 use std::fmt;
 use vicinal_types::limits;
+
+/// A filter with more operators than this is one that a program has made.
+const QUICK_CALLS_MAX: usize = 32;
 
 /// A filter as it was written: a tree within the limits, and its text.
 #[derive(Clone, Debug, PartialEq)]
@@ -63,6 +67,23 @@ impl Expression {
         let mut names = Vec::new();
         self.root.free_names(&mut Vec::new(), &mut names);
         names
+    }
+
+    /// Whether a row may take it much longer than reading the row does. Only a trial tells how long.
+    pub fn may_be_slow(&self) -> bool {
+        let (mut calls, mut has_loop) = (0, false);
+        self.root.visit(&mut |kind| {
+            let NodeKind::Call(operator, operands) = kind else { return };
+            // With `_`, a pattern of `like` becomes a regular expression.
+            let is_plain = |pattern: &Node| {
+                matches!(pattern.kind(), NodeKind::Value(Value::Text(text)) if !text.contains('_'))
+            };
+            let is_like = matches!(operator, Operator::Like | Operator::Ilike);
+            calls += usize::from(*operator != Operator::Negate);
+            has_loop |= matches!(operator, Operator::Matches | Operator::AnyItem)
+                || is_like && !operands.get(1).is_some_and(is_plain);
+        });
+        has_loop || calls > QUICK_CALLS_MAX
     }
 
     /// Whether it depends on the time of the command.

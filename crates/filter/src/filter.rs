@@ -1,5 +1,6 @@
 //! A filter that fits a schema, ready to be evaluated.
 
+use crate::allowance::Allowance;
 use crate::check;
 use crate::check::WordTest;
 use crate::cost::Help;
@@ -10,7 +11,9 @@ use crate::lookup::Lookup;
 use crate::plan::circle::Places;
 use crate::plan::operand::ColumnRef;
 use crate::plan::{Leaf, Plan};
+use crate::row_filter::RowFilter;
 use crate::value::Parameters;
+use crate::watch::watched;
 use std::hash::{Hash as _, Hasher as _};
 use vicinal_types::{Bitmap, Cancel, Schema};
 use xxhash_rust::xxh3::Xxh3Default;
@@ -37,7 +40,20 @@ impl Filter {
         parameters: &Parameters,
         now: i64,
     ) -> Result<Self, FilterError> {
-        let (plan, words) = check::check(expression, schema, parameters, now)?;
+        let allowance = Allowance::of_request(parameters);
+        check::check(expression, schema, parameters, now, allowance).map(Self::of_plan)
+    }
+
+    /// Like [`new`](Self::new), for a filter of the log. Nothing bounds its cost.
+    ///
+    /// # Errors
+    /// As [`new`](Self::new).
+    pub fn of_log(filter: &RowFilter, schema: &Schema, now: i64) -> Result<Self, FilterError> {
+        let RowFilter { expression, parameters } = filter;
+        check::check(expression, schema, parameters, now, Allowance::of_log()).map(Self::of_plan)
+    }
+
+    fn of_plan((plan, words): (Plan, Vec<WordTest>)) -> Self {
         let (mut columns, mut lookups) = (Vec::new(), Vec::new());
         let plan = plan.ordered().with_lookups(&mut |condition, is_negated| {
             lookups.push(Lookup::of(condition, is_negated)?);
@@ -46,7 +62,7 @@ impl Filter {
         plan.columns(&mut |column| columns.push(column));
         columns.sort_unstable();
         columns.dedup();
-        Ok(Self { plan, columns, lookups, words })
+        Self { plan, columns, lookups, words }
     }
 
     /// Its tests for words, by the numbers of [`ColumnRef::Words`].
@@ -112,7 +128,7 @@ impl Filter {
     ///
     /// Only rows in `within` can pass. Other rows are examined only where that is cheaper than
     /// skipping them. `index` may answer a leaf by returning exactly the rows where its test is
-    /// true. Nulls are taken from the column.
+    /// true. Nulls are taken from the column. Only [`watched`] can stop it.
     ///
     /// # Errors
     /// [`EvaluateError`] if a column is missing or does not match the schema, or if a set has the
@@ -124,7 +140,8 @@ impl Filter {
         index: &mut dyn FnMut(&Leaf) -> Option<Bitmap>,
     ) -> Result<Bitmap, EvaluateError> {
         let indexes = Indexes { of_leaf: index, of_lookup: &|_| None, of_circle: &|_| None };
-        self.evaluate_until((&Cancel::never(), &mut Begun::default()), columns, within, indexes)
+        let until = (&Cancel::never(), &mut Begun::default());
+        eval::evaluate((&self.plan, &self.lookups), columns, within, until, indexes)
     }
 
     /// A cancellable [`evaluate`](Self::evaluate) that also asks indexes of JSON and of places.
@@ -141,6 +158,8 @@ impl Filter {
         within: Option<&Bitmap>,
         indexes: Indexes<'_>,
     ) -> Result<Bitmap, EvaluateError> {
-        eval::evaluate((&self.plan, &self.lookups), columns, within, (cancel, begun), indexes)
+        watched(cancel, || {
+            eval::evaluate((&self.plan, &self.lookups), columns, within, (cancel, begun), indexes)
+        })?
     }
 }

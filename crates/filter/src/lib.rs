@@ -110,6 +110,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod allowance;
 mod case;
 mod check;
 mod cost;
@@ -130,13 +131,16 @@ mod pattern;
 mod place;
 mod plan;
 mod print;
+mod regex;
 mod row_filter;
 mod terms;
 mod time;
 mod token;
 mod tree;
 mod value;
+mod watch;
 
+pub use self::regex::Regex;
 pub use check::{WordTest, WordsWanted};
 pub use error::FilterError;
 pub use eval::{Begun, Columns, EvaluateError, Indexes};
@@ -144,7 +148,7 @@ pub use expression::Expression;
 pub use filter::Filter;
 pub use formula::Formula;
 pub use lookup::{Looked, Lookup, TermTest, Terms};
-pub use pattern::{Like, Regex};
+pub use pattern::Like;
 pub use place::Place;
 pub use plan::circle::{Circle, Circled, Places};
 pub use plan::operand::ColumnRef;
@@ -156,3 +160,4 @@ pub use time::{
 };
 pub use tree::{Grammar, Node, NodeKind, Operator};
 pub use value::{Parameters, Value};
+pub use watch::watched;

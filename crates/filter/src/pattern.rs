@@ -1,60 +1,9 @@
-//! Patterns of strings: `like`, `ilike` and regular expressions, in time linear in the string.
+//! The patterns of `like` and `ilike`, in time linear in the string.
 
-use crate::case;
+use crate::allowance::Allowance;
+use crate::regex::Regex;
+use crate::{case, watch};
 use memchr::memmem::Finder;
-use regex::bytes;
-use vicinal_types::limits;
-
-/// A regular expression. Two are equal if they are spelled alike.
-#[derive(Clone, Debug)]
-pub struct Regex {
-    pattern: String,
-    compiled: bytes::Regex,
-}
-
-impl PartialEq for Regex {
-    fn eq(&self, other: &Self) -> bool {
-        self.pattern == other.pattern
-    }
-}
-
-impl Regex {
-    /// Compiles a pattern.
-    ///
-    /// # Errors
-    /// A message that explains why the pattern is invalid.
-    pub(crate) fn new(pattern: &str) -> Result<Self, String> {
-        let max = limits::FILTER_PATTERN_BYTES_MAX;
-        let compiled = bytes::RegexBuilder::new(pattern)
-            .size_limit(max)
-            .dfa_size_limit(max)
-            .nest_limit(64)
-            .build();
-        match compiled {
-            Ok(compiled) => Ok(Self { pattern: pattern.to_owned(), compiled }),
-            Err(regex::Error::CompiledTooBig(_)) => {
-                Err(format!("the pattern takes more than {max} bytes when compiled; shorten it"))
-            }
-            Err(error) => {
-                let text = error.to_string();
-                // The library's error spans several lines. The last one gives the reason.
-                let why = text.lines().last().unwrap_or_default();
-                let why = why.trim_start_matches("error: ");
-                Err(format!("the pattern is no regular expression: {why}"))
-            }
-        }
-    }
-
-    /// The pattern's source text.
-    pub fn pattern(&self) -> &str {
-        &self.pattern
-    }
-
-    /// Whether it matches anywhere in a text.
-    pub fn is_match(&self, text: &[u8]) -> bool {
-        self.compiled.is_match(text)
-    }
-}
 
 /// A `like` pattern: a sequence of literal strings with wildcards between them.
 #[derive(Clone, Debug)]
@@ -115,20 +64,28 @@ impl Like {
     ///
     /// # Errors
     /// A message that explains why the pattern is invalid.
-    pub(crate) fn shape(pattern: &str, escape: char) -> Result<LikeShape, String> {
-        Self::shape_of(parts(pattern, escape)?)
+    pub(crate) fn shape(
+        pattern: &str,
+        escape: char,
+        allowance: &mut Allowance,
+    ) -> Result<LikeShape, String> {
+        Self::shape_of(parts(pattern, escape)?, allowance)
     }
 
     /// Parses a pattern as [`shape`](Self::shape) does, and makes its letters small.
     ///
     /// # Errors
     /// A message that explains why the pattern is invalid.
-    pub(crate) fn lower_shape(pattern: &str, escape: char) -> Result<LikeShape, String> {
+    pub(crate) fn lower_shape(
+        pattern: &str,
+        escape: char,
+        allowance: &mut Allowance,
+    ) -> Result<LikeShape, String> {
         let lower = |part| match part {
             Part::Literal(text) => Part::Literal(case::lower(&text)),
             wildcard @ (Part::One | Part::Any) => wildcard,
         };
-        Self::shape_of(parts(pattern, escape)?.into_iter().map(lower).collect())
+        Self::shape_of(parts(pattern, escape)?.into_iter().map(lower).collect(), allowance)
     }
 
     /// The pattern of the strings whose small letters have a shape.
@@ -137,7 +94,7 @@ impl Like {
         Self { prefix: String::new(), middle: Vec::new(), suffix: String::new(), search }
     }
 
-    fn shape_of(mut parts: Vec<Part>) -> Result<LikeShape, String> {
+    fn shape_of(mut parts: Vec<Part>, allowance: &mut Allowance) -> Result<LikeShape, String> {
         if let [] | [Part::Literal(_)] = parts[..] {
             return Ok(LikeShape::Whole(match parts.pop() {
                 Some(Part::Literal(whole)) => whole,
@@ -151,7 +108,7 @@ impl Like {
             return Ok(LikeShape::Prefix(std::mem::take(prefix)));
         }
         if parts.iter().any(|part| matches!(part, Part::One)) {
-            return Ok(LikeShape::Pattern(Self::with_single(&parts)?));
+            return Ok(LikeShape::Pattern(Self::with_single(&parts, allowance)?));
         }
         let mut literals: Vec<String> = Vec::new();
         let starts_open = matches!(parts.first(), Some(Part::Any));
@@ -174,11 +131,11 @@ impl Like {
     }
 
     /// Compiles a pattern with `_` to a regular expression.
-    fn with_single(parts: &[Part]) -> Result<Self, String> {
+    fn with_single(parts: &[Part], allowance: &mut Allowance) -> Result<Self, String> {
         let mut pattern = String::from(r"(?s)\A");
         for part in parts {
             match part {
-                Part::Literal(text) => pattern.push_str(&regex::escape(text)),
+                Part::Literal(text) => pattern.push_str(&regex_syntax::escape(text)),
                 Part::One => pattern.push('.'),
                 Part::Any => pattern.push_str(".*"),
             }
@@ -194,7 +151,7 @@ impl Like {
             prefix: literal(parts.first()),
             middle: middle.filter(|text| !text.is_empty()).collect(),
             suffix: literal(parts.last()),
-            search: Search::Regex(Regex::new(&pattern)?),
+            search: Search::Regex(Regex::new(&pattern, allowance)?),
         })
     }
 
@@ -244,8 +201,23 @@ impl Like {
         }
     }
 
+    /// The steps that a text of so many bytes takes at worst.
+    pub(crate) fn steps(&self, bytes: usize) -> usize {
+        match &self.search {
+            Search::Regex(regex) => regex.steps(bytes),
+            Search::Lower(shape) => match &**shape {
+                LikeShape::Pattern(like) => like.steps(bytes),
+                LikeShape::Whole(_) | LikeShape::Prefix(_) => bytes,
+            },
+            Search::Finders(_) => bytes,
+        }
+    }
+
     /// Whether a text matches.
     pub fn is_match(&self, text: &[u8]) -> bool {
+        if !watch::spend(text.len()) {
+            return false;
+        }
         let finders = match &self.search {
             Search::Regex(regex) => return regex.is_match(text),
             Search::Lower(shape) => return case::test_lower(text, |text| shape.is_match(text)),

@@ -12,7 +12,8 @@ pub(crate) mod operand;
 
 use crate::exact::Exact;
 use crate::number::Comparison;
-use crate::pattern::{Like, Regex};
+use crate::pattern::Like;
+use crate::regex::Regex;
 use circle::Circle;
 use operand::{ColumnRef, Operand};
 use std::ops::Bound;

@@ -1,5 +1,6 @@
 //! A filter as a request gives it, before it is checked against a schema.
 
+use crate::allowance::{Allowance, bytes_of};
 use crate::error::FilterError;
 use crate::expression::Expression;
 use crate::tree::{Node, NodeKind, Operator};
@@ -34,6 +35,21 @@ impl RowFilter {
         });
         let expression = Expression::new(Node::call(Operator::And, roots.into()))?;
         Ok(Self { expression, parameters: parameters.collect() })
+    }
+
+    /// Refuses a filter that would take too much memory with a copy of each parameter at each use.
+    /// It is for callers that walk a filter before it is checked against a schema.
+    ///
+    /// # Errors
+    /// With the limit.
+    pub fn check_uses(&self) -> Result<(), FilterError> {
+        let (mut allowance, mut outcome) = (Allowance::of_request(&self.parameters), Ok(()));
+        self.expression.root().visit(&mut |kind| {
+            if let (NodeKind::Parameter(name), Ok(())) = (kind, &outcome) {
+                outcome = allowance.take_constant(self.parameters.get(name).map_or(0, bytes_of));
+            }
+        });
+        outcome.map_err(|what| FilterError::new(self.expression.text(), 0..0, what))
     }
 
     /// A key that is equal for filters with the same expression and parameters.

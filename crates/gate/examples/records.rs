@@ -22,6 +22,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let records = Records::new(&config, Audit::start(&config, clock.clone())?, clock.clone());
     let mut queue = records.views.traces.take_receiver().ok_or("the queue is taken")?;
     let remote = Arc::new(Remote {
+        has_caller: true.into(),
         address: "127.0.0.1:0".parse()?,
         skips_tls: false,
         certificate: None,

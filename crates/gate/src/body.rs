@@ -9,25 +9,41 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::Sleep;
 use tonic::Status;
+use vicinal_transport::status::status;
+use vicinal_types::Error;
 
 /// A response from tonic.
 pub type Response = http::Response<tonic::body::Body>;
 
-/// The bytes of request messages in memory, and their limit.
+/// A request of up to so many bytes is not refused to keep memory free.
+const SMALL_BYTES_MAX: usize = 64 << 10;
+
+/// When a request that found no room may come again. Large ones take about this long.
+pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(200);
+
+/// The bytes of request messages in memory, and their limits.
 pub(crate) struct Budget {
     bytes: AtomicUsize,
     bytes_max: usize,
+    /// What large requests may take together. One alone may take more.
+    shared_bytes_max: usize,
 }
 
 impl Budget {
     /// A budget of `bytes_max`.
     pub(crate) fn new(bytes_max: usize) -> Self {
-        Self { bytes: AtomicUsize::new(0), bytes_max }
+        Self { bytes: AtomicUsize::new(0), bytes_max, shared_bytes_max: bytes_max }
+    }
+
+    /// The same budget on a node with so much memory.
+    pub(crate) fn within(self, memory_bytes: u64) -> Self {
+        let quarter = usize::try_from(memory_bytes / 4).unwrap_or(usize::MAX);
+        Self { shared_bytes_max: self.bytes_max.min(quarter), ..self }
     }
 
     /// Bytes of request messages in memory.
@@ -40,29 +56,56 @@ impl Budget {
 pub(crate) struct Charge {
     budget: Arc<Budget>,
     bytes: AtomicUsize,
+    /// The part of them that its decoded message takes.
+    built_bytes: AtomicUsize,
+    /// Whether its work runs [aside](crate::aside).
+    is_aside: AtomicBool,
 }
 
 impl Charge {
     /// An empty charge.
     pub(crate) fn new(budget: Arc<Budget>) -> Self {
-        Self { budget, bytes: AtomicUsize::new(0) }
+        Self { budget, bytes: 0.into(), built_bytes: 0.into(), is_aside: false.into() }
     }
 
     /// Bytes of the request's messages so far.
     pub(crate) fn bytes(&self) -> u64 {
-        self.bytes.load(Ordering::Relaxed) as u64
+        (self.bytes.load(Ordering::Relaxed) - self.built_bytes.load(Ordering::Relaxed)) as u64
     }
 
-    fn take(&self, bytes: usize) -> Result<(), Status> {
+    pub(crate) fn is_aside(&self) -> bool {
+        self.is_aside.load(Ordering::Relaxed)
+    }
+
+    /// Says whether that is new.
+    pub(crate) fn set_aside(&self) -> bool {
+        !self.is_aside.swap(true, Ordering::Relaxed)
+    }
+
+    /// Charges what is built from the message. Quotas do not count it.
+    pub(crate) fn build(&self, bytes: usize) -> Result<(), Error> {
+        let taken = self.take(bytes);
+        self.built_bytes.fetch_add(bytes, Ordering::Relaxed);
+        taken
+    }
+
+    fn take(&self, bytes: usize) -> Result<(), Error> {
+        let Budget { bytes_max: max, shared_bytes_max: shared_max, .. } = *self.budget;
         let before = self.budget.bytes.fetch_add(bytes, Ordering::Relaxed);
-        self.bytes.fetch_add(bytes, Ordering::Relaxed);
-        let max = self.budget.bytes_max;
-        if before.saturating_add(bytes) <= max {
-            return Ok(());
-        }
-        Err(Status::resource_exhausted(format!(
-            "requests in flight hold {before} bytes, and limits.request_bytes allows {max}; try again later"
-        )))
+        let own = self.bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
+        let all = before.saturating_add(bytes);
+        let is_crowded = own > SMALL_BYTES_MAX && all.saturating_sub(own) > shared_max / 8;
+        let reason = match all {
+            _ if all > max => format!("limits.request_bytes allows {max}"),
+            _ if all > shared_max && is_crowded => {
+                format!("a quarter of the memory is {shared_max}")
+            }
+            _ => return Ok(()),
+        };
+        let error = Error::exhausted(format!(
+            "requests in flight hold {before} bytes, and {reason}; try again later"
+        ));
+        Err(if own > max { error } else { error.retry_after(RETRY_AFTER) })
     }
 }
 
@@ -102,7 +145,7 @@ impl<B> Metered<B> {
     /// # Errors
     /// `RESOURCE_EXHAUSTED` if the budget does not have them.
     pub fn charge(&self, bytes: usize) -> Result<(), Status> {
-        self.charge.take(bytes)
+        self.charge.take(bytes).map_err(|error| status(&error))
     }
 
     /// Gives back bytes that were charged, and that the request holds no more.
@@ -152,7 +195,7 @@ where
             Poll::Pending => return self.arrival.poll_late(cx).map(|late| Some(Err(late))),
         };
         let bytes = frame.data_ref().map_or(0, Bytes::len);
-        Poll::Ready(Some(self.charge.take(bytes).map(|()| frame)))
+        Poll::Ready(Some(self.charge(bytes).map(|()| frame)))
     }
 
     fn is_end_stream(&self) -> bool {
@@ -239,10 +282,21 @@ mod tests {
         first.take(40).expect("100 of 100");
         let second = Charge::new(Arc::clone(&budget));
         let refused = second.take(1).expect_err("101 of 100");
-        assert_eq!(refused.code(), tonic::Code::ResourceExhausted);
+        assert_eq!(refused.retry_hint(), Some(RETRY_AFTER));
         assert!(refused.message().contains("limits.request_bytes allows 100"), "{refused}");
         drop(first);
         drop(second);
         assert_eq!(budget.bytes.load(Ordering::Relaxed), 0);
+    }
+
+    #[test]
+    fn large_requests_share_a_quarter_of_the_memory_and_keep_no_small_one_out() {
+        let budget = Arc::new(Budget::new(1 << 30).within(256 << 20));
+        let [first, second, small] = [(); 3].map(|()| Charge::new(Arc::clone(&budget)));
+        first.build(100 << 20).expect("it is alone");
+        assert_eq!(first.bytes(), 0, "quotas count what was sent");
+        let refused = second.take(1 << 20).expect_err("beside it");
+        assert!(refused.message().contains("a quarter of the memory is 67108864"), "{refused}");
+        small.take(SMALL_BYTES_MAX).expect("a search");
     }
 }

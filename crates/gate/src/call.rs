@@ -1,12 +1,16 @@
 //! One request inside the gate: its deadline, its rights, its collection, its place.
 
+use crate::aside::LONG_BYTES;
 use crate::auth::{Auth, check_need};
 use crate::body::Charge;
 use crate::ended::Attempt;
 use crate::forward_header::ForwardHeader;
 use crate::record::{Demand, Record};
 use crate::rpc::Rpc;
+use crate::shapes::{Shape, Shapes};
+use crate::turns::Turns;
 use bytes::Bytes;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
@@ -18,6 +22,12 @@ use vicinal_types::{Cancel, Clock, Error, NodeId, Phase, Result, ShardId, check_
 
 /// The requests to other nodes that a record keeps. A read that waits for a leader makes many.
 pub const ATTEMPTS_MAX: usize = 32;
+
+/// Bytes that decoding one message may build, beyond copies of its own. That is four million strings.
+const BUILT_BYTES_MAX: usize = 128 << 20;
+
+/// A shorter message builds less than a megabyte, and is not looked at.
+const UNWEIGHED_BYTES_MAX: usize = 2 << 10;
 
 /// The gate's state for one request.
 ///
@@ -32,6 +42,7 @@ pub struct Context {
     pub answer: OnceLock<AnswerMemory>,
     /// The caller's rights, if they changed while this node caught up with the cluster.
     pub(crate) renewed: OnceLock<Box<Principal>>,
+    pub(crate) turns: Arc<Turns>,
     pub _permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -124,6 +135,7 @@ impl Call {
             rule: rule.map(Arc::new),
             key: self.context.key.clone(),
             journal: Some(Arc::clone(&record.journal)),
+            write_cancel: None,
         }))
     }
 
@@ -273,14 +285,82 @@ impl Call {
     ) -> CancelOnDrop {
         let option = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms.into()));
         let given = [self.context.timeout, option].into_iter().flatten().min();
-        let deadline = given.or(default).map(|timeout| self.record().journal.start() + timeout);
+        let timeout = given.or(default);
+        if timeout.is_some() {
+            self.record().facts.lock().timeout = timeout;
+        }
+        let deadline = timeout.map(|timeout| self.record().journal.start() + timeout);
         CancelOnDrop { cancel: Cancel::new(Arc::clone(clock), deadline), clock: Arc::clone(clock) }
     }
 
-    /// Keeps the memory of the answer until it is sent.
-    pub fn keep(&self, memory: AnswerMemory) {
+    /// Keeps the memory of the answer until it is sent. A large one is converted aside.
+    pub async fn keep(&self, memory: AnswerMemory) {
+        let is_large = memory.reserved_bytes() >= 16 * LONG_BYTES as u64;
         // A request has one answer, so a second reservation is released.
         let _second = self.context.answer.set(memory);
+        if is_large {
+            self.step_aside().await;
+        }
+    }
+
+    /// From here on the request holds up no thread that reads requests. Call this before work that
+    /// may take more than a millisecond.
+    pub async fn step_aside(&self) {
+        if self.context.charge.set_aside() {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Charges what a message will become, before it is decoded. A long one steps aside.
+    ///
+    /// # Errors
+    /// `Invalid` if it would build too much, and `Exhausted` if there is no room for that now.
+    pub async fn weigh(&self, shapes: &Shapes, shape: Shape, message: &[u8]) -> Result<()> {
+        if message.len() <= UNWEIGHED_BYTES_MAX {
+            return Ok(());
+        }
+        if message.len() >= LONG_BYTES {
+            self.step_aside().await;
+        }
+        let bytes = shapes.built_bytes(shape, message);
+        if bytes >= 4 * LONG_BYTES {
+            self.step_aside().await;
+        }
+        self.build(bytes)
+    }
+
+    /// Charges bytes that are about to be built from the request, until its end.
+    ///
+    /// # Errors
+    /// As [`weigh`](Self::weigh).
+    pub fn build(&self, bytes: usize) -> Result<()> {
+        if bytes > BUILT_BYTES_MAX {
+            return Err(Error::invalid(format!(
+                "the request has so many parts that they would take {bytes} bytes of memory, the limit is {BUILT_BYTES_MAX}; send less at once"
+            )));
+        }
+        self.context.charge.build(bytes)
+    }
+
+    /// Waits for the request's turn, if the threads that read requests are behind. Each caller has
+    /// its own turns in each database.
+    ///
+    /// # Errors
+    /// `Exhausted` at once if the wait would take too much of its time. Else `Deadline`.
+    pub async fn await_turn(&self, database: &str, cancel: &CancelOnDrop) -> Result<()> {
+        let lane = || {
+            let mut hasher = DefaultHasher::new();
+            (self.principal().caller().to_string(), database).hash(&mut hasher);
+            hasher.finish()
+        };
+        let Some(turn) = self.context.turns.enter(lane, || cancel.cancel().time_left())? else {
+            return Ok(());
+        };
+        self.lap(Phase::Handler);
+        // Boxed, so that other requests do not carry the state of this wait.
+        let waited = Box::pin(cancel.wait(async { Ok(turn.await.is_ok()) })).await;
+        self.lap(Phase::Wait);
+        waited.map(drop)
     }
 
     /// The context, which work that outlives the request must hold.

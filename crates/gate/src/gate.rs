@@ -7,15 +7,17 @@
 mod meant;
 mod timeout;
 
+use crate::aside::Aside;
 use crate::auth::Auth;
 use crate::belonging::Belonging;
-use crate::body::{Budget, Charge, Held, Metered, Response};
+use crate::body::{Budget, Charge, Held, Metered, RETRY_AFTER, Response};
 use crate::call::Context;
 use crate::ended::{WORK, micros, phases_out, plan_out};
 use crate::forward_header::TOOK_US;
 use crate::record::Record;
 use crate::requests::Requests;
 use crate::rpc::{Requirement, Rpc};
+use crate::turns::Turns;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
@@ -36,10 +38,10 @@ use tonic::{Code, Status};
 use tracing::{Instrument as _, field};
 use vicinal_api::v1;
 use vicinal_config::Config;
-use vicinal_engine::Engine;
+use vicinal_engine::{Engine, OVERLOADED};
 use vicinal_transport::Remote;
 use vicinal_transport::status::{code_name, corrected, is_ours, panic_text, status};
-use vicinal_types::{ErrorKind, Phase};
+use vicinal_types::{Error, ErrorKind, Phase};
 
 /// A response that holds its request's in-flight slot until it is sent.
 pub type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
@@ -50,6 +52,9 @@ pub type Answer = BoxFuture<Response, Infallible>;
 /// A request that needs no credentials may not take much memory. One for health names one service.
 pub const HEALTH_BYTES_MAX: usize = 1_024;
 
+/// Places beyond `limits.max_requests` for the calls that watch and manage a server.
+const SPARE_PLACES: usize = 64;
+
 /// The response header with the request id.
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
@@ -59,6 +64,9 @@ pub struct Gate {
     belonging: Belonging,
     requests: Requests,
     in_flight: Arc<Semaphore>,
+    spare: Arc<Semaphore>,
+    turns: Arc<Turns>,
+    aside: Aside,
     limits: GateLimits,
     budget: Arc<Budget>,
 }
@@ -91,7 +99,10 @@ impl Gate {
             requests: Requests::new(config.metrics.max_collections),
             in_flight: Arc::new(Semaphore::new(limits.requests)),
             limits,
-            budget: Arc::new(Budget::new(limits.request_bytes)),
+            spare: Arc::new(Semaphore::new(SPARE_PLACES)),
+            turns: Arc::new(Turns::new(Duration::from_micros(config.search.max_waiting_us))),
+            aside: Aside::new(),
+            budget: Arc::new(Budget::new(limits.request_bytes).within(engine.memory_limit_bytes())),
         }
     }
 
@@ -104,6 +115,7 @@ impl Gate {
     /// Whether no request is in flight. Health watches do not count.
     pub fn is_idle(&self) -> bool {
         self.in_flight.available_permits() == self.limits.requests
+            && self.spare.available_permits() == SPARE_PLACES
     }
 
     /// Lets a request in, and has `handle` answer it. Failures also become responses.
@@ -132,7 +144,9 @@ impl Gate {
             let admitted = self.admit(&record, request).await;
             record.journal.lap(Phase::Admission);
             let (response, context) = match admitted {
-                Ok((request, context)) => (self.guarded(handle(request)).await, Some(context)),
+                Ok((request, context)) => {
+                    (self.guarded(&context.charge, handle(request)).await, Some(context))
+                }
                 Err(status) => (status.into_http(), None),
             };
             (self.conclude(&record, response).await, context)
@@ -189,6 +203,9 @@ impl Gate {
             Err(error) => return Err(refuse(record, request.into_body(), &error).await),
         };
         request.headers_mut().remove(AUTHORIZATION);
+        if rpc.requirement() != Requirement::Nothing {
+            record.remote.note_caller();
+        }
         let permit = self.place(record)?;
         let timeout = timeout::grpc_timeout(request.headers())?;
         let budget = if rpc.requirement() == Requirement::Nothing {
@@ -204,6 +221,7 @@ impl Gate {
             charge: Arc::clone(&charge),
             answer: OnceLock::new(),
             renewed: OnceLock::new(),
+            turns: Arc::clone(&self.turns),
             _permit: permit,
         });
         let is_one_message = rpc.has_handler() || rpc.requirement() == Requirement::Nothing;
@@ -220,16 +238,20 @@ impl Gate {
             return Ok(None);
         }
         let permit = Arc::clone(&self.in_flight).try_acquire_owned().ok();
+        let spare = || Arc::clone(&self.spare).try_acquire_owned().ok();
+        let permit = permit.or_else(|| record.rpc.is_for_operators().then(spare).flatten());
         if permit.is_some() || !record.rpc.has_handler() {
             return Ok(permit);
         }
         let max = self.limits.requests;
         let text = format!(
-            "{max} requests are in flight, the limit of limits.max_requests; try again later"
+            "{OVERLOADED}: {max} requests are in flight, the limit of limits.max_requests; try again later"
         );
         // UNAVAILABLE makes the node that forwarded it ask another replica.
-        let is_forwarded = record.forwarded.is_some();
-        Err(if is_forwarded { Status::unavailable(text) } else { Status::resource_exhausted(text) })
+        if record.forwarded.is_some() {
+            return Err(Status::unavailable(text));
+        }
+        Err(status(&Error::exhausted(text).retry_after(RETRY_AFTER)))
     }
 
     /// Audits, counts and logs an answer.
@@ -237,6 +259,10 @@ impl Gate {
         // tonic leaves the status of a failed call in the extensions. So does a door that answers
         // failures within its messages.
         let code = response.extensions().get::<Status>().map_or(Code::Ok, Status::code);
+        let is_shed = |status: &Status| status.message().contains(OVERLOADED);
+        if code != Code::Ok && response.extensions().get().is_some_and(is_shed) {
+            record.facts.lock().is_shed = code == Code::ResourceExhausted;
+        }
         let goes_on = code == Code::Ok && record.rpc.is_stream();
         // A change that outlives its deadline is audited when it ends, with its true outcome.
         if !goes_on
@@ -254,8 +280,8 @@ impl Gate {
         response
     }
 
-    async fn guarded(&self, answer: Answer) -> Response {
-        match CatchPanic(answer).await {
+    async fn guarded(&self, charge: &Charge, answer: Answer) -> Response {
+        match self.aside.run(charge, CatchPanic(answer)).await {
             Ok(Ok(response)) => {
                 let status = response.extensions().get::<Status>();
                 let renamed =
@@ -309,11 +335,7 @@ fn hex(id: u64) -> [u8; 16] {
     std::array::from_fn(|at| b"0123456789abcdef"[(id >> (60 - 4 * at) & 15) as usize])
 }
 
-async fn refuse(
-    record: &Record,
-    body: impl Body<Error: Into<StdError>>,
-    error: &vicinal_types::Error,
-) -> Status {
+async fn refuse(record: &Record, body: impl Body<Error: Into<StdError>>, error: &Error) -> Status {
     if error.kind() == ErrorKind::Denied {
         // Boxed, so that other requests do not carry the state of this wait.
         Box::pin(meant::note(record, body)).await;

@@ -7,6 +7,7 @@
 //! # Invariants
 //! * A path that is not in the table of [`Rpc`] never reaches a handler.
 //! * Rights are checked in two places: [`Auth::admit`] for the RPC, and [`Call`] for its object.
+//! * A request that may take long runs aside, and one that would be late is refused at once.
 //! * Every request is counted once with its code, and has at most one line in the audit log.
 //!
 //! # Example
@@ -18,6 +19,7 @@
 //! assert_eq!((rpc.name(), rpc.right()), ("Rows.Delete", Right::Write));
 //! ```
 
+mod aside;
 mod audit;
 mod auth;
 mod belonging;
@@ -29,9 +31,12 @@ mod gate;
 mod record;
 mod requests;
 mod rpc;
+mod shapes;
 mod trace;
+mod turns;
 mod windows;
 
+pub use aside::LONG_BYTES;
 pub use audit::Audit;
 pub use auth::{Auth, AuthParts, Lease, Tokens};
 pub use body::{Metered, Response};
@@ -41,5 +46,6 @@ pub use forward_header::{ForwardHeader, TOOK_US};
 pub use gate::{Answer, Gate, HEALTH_BYTES_MAX, HeldResponse};
 pub use record::{Records, SLOW_ENTRIES_MAX, SlowRequest, Tally, TraceQueue, Views};
 pub use rpc::{Requirement, Rpc};
+pub use shapes::{Content, Shape, Shapes};
 pub use trace::Trace;
 pub use windows::{Stretches, Windows, add_node, fill_percentiles};

@@ -96,6 +96,10 @@ pub struct Facts {
     pub(crate) attempts: Vec<Attempt>,
     /// Whether credentials or a key's limits kept the request out.
     pub(crate) is_turned_away: bool,
+    /// Whether the server refused it because of its load.
+    pub(crate) is_shed: bool,
+    /// How long after its start the deadline is.
+    pub(crate) timeout: Option<std::time::Duration>,
     /// Whether a row rule applies.
     pub(crate) has_row_rule: bool,
     /// Whether a change of the catalogue is under way.

@@ -245,6 +245,11 @@ impl Rpc {
             )
     }
 
+    /// Says whether only those call it who run the server. It must get through under any load.
+    pub(crate) fn is_for_operators(self) -> bool {
+        matches!(self.requirement(), OnEverything(_) | OnObject(Manage | Admin))
+    }
+
     /// Says whether it changes rows.
     pub(crate) fn writes_rows(self) -> bool {
         self.effect() == Writes

@@ -16,6 +16,9 @@ pub(crate) const KEYS_MAX: usize = 2 * limits::COLUMNS_MAX;
 /// become hundreds in memory.
 const OBJECTS_MAX: usize = 16 * limits::QUERIES_MAX;
 
+/// The keys and names of those objects. Each takes some sixty bytes.
+const TEXTS_MAX: usize = 4 * OBJECTS_MAX;
+
 /// The keys whose values are read later, within their own limits.
 const BULKY: [&str; 5] = ["rows", "ids", "values", "texts", "abouts"];
 
@@ -52,6 +55,58 @@ impl<T: JsonSchema> JsonSchema for AnyCase<T> {
     }
 }
 
+/// The parts of a JSON text, counted without building them.
+#[derive(Default)]
+pub(crate) struct Parts {
+    pub(crate) objects: usize,
+    /// Arrays that do not begin with a number. serde reads a struct from those too.
+    pub(crate) lists: usize,
+    pub(crate) texts: usize,
+    /// Items and entries after the first of each array and object.
+    pub(crate) items: usize,
+}
+
+impl Parts {
+    pub(crate) fn of(text: &[u8]) -> Self {
+        let (mut parts, mut at) = (Self::default(), 0);
+        while let Some(found) = memchr::memchr3(b'[', b'{', b'"', &text[at..]) {
+            parts.items += memchr::memchr_iter(b',', &text[at..at + found]).count();
+            at += found + 1;
+            match text[at - 1] {
+                b'{' => parts.objects += 1,
+                b'[' => {
+                    let first = text[at..].trim_ascii_start().first();
+                    parts.lists += usize::from(!matches!(first, Some(b'-' | b'0'..=b'9')));
+                }
+                _ => (parts.texts, at) = (parts.texts + 1, end_of_text(text, at)),
+            }
+        }
+        parts.items += memchr::memchr_iter(b',', &text[at..]).count();
+        parts
+    }
+
+    fn check(&self) -> Result<(), String> {
+        if self.objects + self.lists > OBJECTS_MAX {
+            return Err(format!("it has more than {OBJECTS_MAX} objects and lists; send less"));
+        }
+        if self.texts > TEXTS_MAX {
+            return Err(format!("it has more than {TEXTS_MAX} texts; send less"));
+        }
+        Ok(())
+    }
+}
+
+/// The place behind the quote that ends a text.
+fn end_of_text(json: &[u8], mut at: usize) -> usize {
+    while let Some(found) = memchr::memchr2(b'"', b'\\', &json[at..]) {
+        if json[at + found] == b'"' {
+            return at + found + 1;
+        }
+        at = json.len().min(at + found + 2);
+    }
+    json.len()
+}
+
 /// A request's object, whose keys are taken by several structs.
 pub(crate) struct Keys<'a> {
     left: Entries<'a>,
@@ -66,8 +121,8 @@ impl<'a> Keys<'a> {
         let mut left = read.map_err(|error| Error::invalid(parse_error(&error)))?;
         left.retain(|(_, value)| !is_null(value));
         for (key, value) in left.iter().filter(|(key, _)| !BULKY.contains(&key.as_ref())) {
-            if memchr::memchr_iter(b'{', value.get().as_bytes()).nth(OBJECTS_MAX).is_some() {
-                return Err(at(key, format!("it has more than {OBJECTS_MAX} objects; send less")));
+            if value.get().len() > OBJECTS_MAX {
+                Parts::of(value.get().as_bytes()).check().map_err(|reason| at(key, reason))?;
             }
         }
         Ok(Self { left, known: Vec::new() })

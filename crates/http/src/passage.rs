@@ -2,7 +2,8 @@
 
 use crate::failure::{Failure, failed};
 use crate::handlers::Handlers;
-use crate::reply::{self, Body, Reply, Response, Work, aside};
+use crate::json::Parts;
+use crate::reply::{self, Body, Reply, Response, Work};
 use bytes::{Bytes, BytesMut};
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue, Request, StatusCode};
@@ -12,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
 use tokio_stream::StreamExt as _;
 use tonic::{Code, Status};
-use vicinal_gate::{Call, Gate, Metered, Rpc};
+use vicinal_gate::{Call, Gate, LONG_BYTES, Metered, Rpc};
 use vicinal_service::Answers;
 use vicinal_transport::Remote;
 use vicinal_transport::status::status;
@@ -20,6 +21,9 @@ use vicinal_types::{Error, RequestId, Result};
 
 /// The memory that a value takes in a message that is built from descriptors.
 const VALUE_BYTES: usize = 64;
+
+/// An object takes as much as so many values, for the first node of its map.
+const OBJECT_VALUES: usize = 12;
 
 /// Such a message then takes at most 256 MiB.
 const VALUES_MAX: usize = 4 * 1_024 * 1_024;
@@ -153,14 +157,14 @@ async fn serve(
     let (mut parts, mut body) = request.into_parts();
     let text = as_utf8(collect(&mut body, bytes_max).await?)?;
     let call = Call::take(&mut parts.extensions)?;
-    let work = aside(text.len(), || {
-        let extra_bytes = if errand.is_dynamic { value_count(&text)? * VALUE_BYTES } else { 0 };
-        body.charge(extra_bytes)?;
-        let work = (errand.begin)(call, text);
-        body.refund(extra_bytes);
-        Ok::<_, Refusal>(work?)
-    })?;
-    Ok(match work.await? {
+    if text.len() >= LONG_BYTES {
+        call.step_aside().await;
+    }
+    let extra_bytes = if errand.is_dynamic { value_count(&text)? * VALUE_BYTES } else { 0 };
+    body.charge(extra_bytes)?;
+    let work = (errand.begin)(call, text);
+    body.refund(extra_bytes);
+    Ok(match work?.await? {
         Reply::Json { text, has_vectors } => {
             let compresses = !has_vectors && reply::accepts_gzip(&parts.headers);
             reply::compressed("application/json", text, compresses)
@@ -216,24 +220,11 @@ fn as_utf8(text: Bytes) -> Result<Bytes> {
 
 /// Counts the values of a JSON text without building them.
 fn value_count(text: &[u8]) -> Result<usize> {
-    let (mut count, mut at) = (0, 0);
-    while let Some(found) = memchr::memchr3(b',', b'{', b'"', &text[at..]) {
-        at += found + 1;
-        if text[at - 1] != b'"' {
-            count += 1;
-            continue;
-        }
-        while let Some(found) = memchr::memchr2(b'"', b'\\', &text[at..]) {
-            let is_end = text[at + found] == b'"';
-            at = text.len().min(at + found + if is_end { 1 } else { 2 });
-            if is_end {
-                break;
-            }
-        }
-    }
+    let Parts { lists, objects, items, .. } = Parts::of(text);
+    let count = items + OBJECT_VALUES * (objects + lists);
     if count > VALUES_MAX {
         return Err(Error::invalid(format!(
-            "the body has {count} values, more than the limit of {VALUES_MAX}; send vectors as `packed`, or less at once"
+            "the body has {count} values, more than the limit of {VALUES_MAX}, where an object counts as {OBJECT_VALUES}; send vectors as `packed`, or less at once"
         )));
     }
     Ok(count)
@@ -270,7 +261,7 @@ mod tests {
     #[test]
     fn signs_in_texts_are_no_values() {
         let count = |text: &str| value_count(text.as_bytes()).expect("few");
-        assert_eq!(count(r#"{"a,{": [1, 2, "\",\\", {}]}"#), 5);
+        assert_eq!(count(r#"{"a,{": [1, 2, "\",\\", {}]}"#), 3 + 2 * OBJECT_VALUES);
         assert_eq!(count(r#""open, \"#), 0);
     }
 

@@ -9,6 +9,7 @@ use http_body_util::Full;
 use serde::Serialize;
 use std::io::Write as _;
 use tokio::runtime::{Handle, RuntimeFlavor};
+use vicinal_gate::LONG_BYTES;
 use vicinal_service::{Answers, Boxed};
 
 /// The body of a request or of an answer.
@@ -19,9 +20,6 @@ pub type Response = http::Response<Body>;
 
 /// A shorter answer fits a packet anyway.
 const COMPRESSED_BYTES_MIN: usize = 1_024;
-
-/// Converting this much takes about a millisecond.
-const LONG_BYTES: usize = 256 * 1_024;
 
 /// The work that answers a request.
 pub(crate) type Work = Boxed<'static, vicinal_types::Result<Reply>>;

@@ -14,15 +14,37 @@ use bytes::Bytes;
 
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use tonic::server::{Grpc, UnaryService};
 use tonic::{Code, Status};
 use vicinal_access::{Key, Secret};
 use vicinal_config::Config;
-use vicinal_gate::{Answer, Call, Rpc};
+use vicinal_gate::{Answer, Call, Content, Rpc, Shapes};
 use vicinal_service::{Boxed, Native, Service};
 use vicinal_transport::status::status;
 use vicinal_types::Clock;
+
+/// A byte of JSON becomes up to so many in a tree of values.
+const JSON: Content = Content::Times(100);
+
+/// The requests, with the fields that handlers parse further.
+static SHAPES: LazyLock<Shapes> = LazyLock::new(|| {
+    let contents = [
+        (
+            "CreateCollectionRequest.schema",
+            Content::Message(".milvus.proto.schema.CollectionSchema"),
+        ),
+        ("AddCollectionFieldRequest.schema", Content::Message(".milvus.proto.schema.FieldSchema")),
+        (
+            "SearchRequest.placeholder_group",
+            Content::Message(".milvus.proto.common.PlaceholderGroup"),
+        ),
+        ("KeyValuePair.value", JSON),
+        ("GetMetricsRequest.request", JSON),
+        ("RunAnalyzerRequest.analyzer_params", JSON),
+    ];
+    Shapes::new(crate::proto::DESCRIPTORS, &contents)
+});
 
 /// Answers the service `milvus.proto.milvus.MilvusService`.
 pub struct MilvusDoor {
@@ -104,9 +126,10 @@ impl UnaryService<Bytes> for Errand {
             shared: Arc::clone(&self.shared),
             header_database: String::from_utf8_lossy(database).into_owned(),
         };
-        let work = (self.method)(context, message);
+        let method = self.method;
         Box::pin(async move {
-            let Reply { message, failure } = work.await;
+            weigh(&call, &message).await.map_err(|error| status(&error))?;
+            let Reply { message, failure } = method(context, message).await;
             // A request may make several changes or none, so the last one is not its outcome.
             call.record().facts.lock().change_outcome = None;
             let outcome = failure.map(|failure| failure.outcome());
@@ -122,6 +145,13 @@ impl UnaryService<Bytes> for Errand {
             }
         })
     }
+}
+
+/// Charges what a request will become, before it is decoded.
+async fn weigh(call: &Call, message: &[u8]) -> vicinal_types::Result<()> {
+    let name = call.record().rpc.name().replacen('.', "Service.", 1);
+    let shape = SHAPES.request(&name).expect("a test holds the handlers against the descriptors");
+    call.weigh(&SHAPES, shape, message).await
 }
 
 /// None for a header that is no base64, such as one that has a scheme already.

@@ -28,7 +28,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use vicinal_filter::{
     Begun, Circle, Circled, ColumnRef, Columns, EvaluateError, Filter, Indexes, Leaf, Lookup,
-    Places, RowFilter,
+    Places, RowFilter, watched,
 };
 use vicinal_types::{
     Bitmap, Cancel, Column, ColumnId, ColumnType, Density, Error, Result, ScalarType, Schema,
@@ -120,8 +120,20 @@ impl CompiledFilter {
     /// `Invalid` with the place in the filter's text.
     pub fn new(schema: &Schema, filter: &RowFilter, now_micros: u64) -> Result<Self> {
         let now = i64::try_from(now_micros).unwrap_or(i64::MAX);
-        let keys = fixed_keys(schema, filter);
-        let filter = Filter::new(&filter.expression, schema, &filter.parameters, now)?;
+        Self::of(schema, filter, Filter::new(&filter.expression, schema, &filter.parameters, now)?)
+    }
+
+    /// Like [`new`](Self::new), for a filter of the log. Nothing bounds its cost.
+    ///
+    /// # Errors
+    /// As [`new`](Self::new).
+    pub fn of_log(schema: &Schema, filter: &RowFilter, now_micros: u64) -> Result<Self> {
+        let now = i64::try_from(now_micros).unwrap_or(i64::MAX);
+        Self::of(schema, filter, Filter::of_log(filter, schema, now)?)
+    }
+
+    fn of(schema: &Schema, written: &RowFilter, filter: Filter) -> Result<Self> {
+        let keys = fixed_keys(schema, written);
         let is_read = |column: &&Column| filter.columns().contains(&ColumnRef::Column(column.id));
         let columns = schema.columns().iter().filter(is_read).cloned().collect();
         let words = filter
@@ -346,7 +358,8 @@ impl CompiledFilter {
     ) -> Result<Bitmap> {
         if !self.tests_words() && !places.is_empty() {
             let sources = places.iter().map(|(segment, row)| view.segments[*segment].locate(*row));
-            return self.of_sources(&Vec::from_iter(sources)).map_err(unanswered);
+            let sources = Vec::from_iter(sources);
+            return watched(cancel, || self.of_sources(&sources))?.map_err(unanswered);
         }
         let (mut found, mut known) = (Bitmap::new(places.len()), vec![None; view.segments.len()]);
         for (at, &(segment, row)) in (0..).zip(places) {

@@ -1,23 +1,21 @@
 //! The door for gRPC: our handlers, Milvus' protocol, health and reflection behind the gate.
 
 mod compression;
+mod methods;
 
-use crate::exchange::{Exchange, unimplemented};
+use crate::exchange::unimplemented;
 use compression::Unpacked;
 use hyper::body::Incoming;
-use prost::Message;
+use methods::Methods;
 use std::convert::Infallible;
 use std::sync::Arc;
-use tokio_stream::StreamExt as _;
-use tonic::Status;
 use tonic::server::NamedService;
 use tonic_health::server::{HealthReporter, health_reporter};
 use tonic_reflection::server as reflection;
-use vicinal_gate::{Answer, Call, Gate, HEALTH_BYTES_MAX, HeldResponse, Response, Rpc};
+use vicinal_gate::{Answer, Gate, HEALTH_BYTES_MAX, HeldResponse, Response, Rpc};
 use vicinal_milvus::MilvusDoor;
-use vicinal_service::{Answers, Door, Handler, Service, offer_handlers};
+use vicinal_service::Service;
 use vicinal_transport::Remote;
-use vicinal_transport::status::{answer, status};
 
 /// The names under which health is reported, besides the empty one.
 pub(crate) const SERVICES: [&str; 8] = [
@@ -41,11 +39,9 @@ type Method = Box<dyn Fn(Request) -> Answer + Send + Sync>;
 pub(crate) struct GrpcDoor {
     pub(crate) gate: Arc<Gate>,
     pub(crate) health: HealthReporter,
-    service: Arc<Service>,
     milvus: MilvusDoor,
     message_bytes: usize,
-    /// Our methods, by the number of their RPC.
-    ours: Vec<Option<Method>>,
+    ours: Arc<Methods>,
     /// Health and reflection, by service name.
     others: [(&'static str, Method); 3],
 }
@@ -64,10 +60,8 @@ impl GrpcDoor {
             other(reflection().build_v1()?),
             other(reflection().build_v1alpha()?),
         ];
-        let ours = Rpc::all().map(|_| None).collect();
-        let mut door = Self { gate, health, service, milvus, message_bytes, ours, others };
-        offer_handlers(&mut door);
-        Ok(door)
+        let ours = Arc::new(Methods::new(service, message_bytes));
+        Ok(Self { gate, health, milvus, message_bytes, ours, others })
     }
 
     /// Answers a request. Failures also become responses.
@@ -88,8 +82,8 @@ impl GrpcDoor {
     }
 
     fn dispatch(&self, rpc: Rpc, request: Request) -> Answer {
-        if let Some(method) = &self.ours[rpc.number()] {
-            return method(request);
+        if rpc.is_ours() {
+            return Arc::clone(&self.ours).answer(rpc, request);
         }
         if rpc.is_milvus() {
             return self.milvus.answer(rpc, request.map(tonic::body::Body::new));
@@ -100,63 +94,6 @@ impl GrpcDoor {
             None => unimplemented("there is no such service; reflection lists those there are"),
         }
     }
-
-    /// Adds the method of an RPC. `serve` gets each request with the handler.
-    fn add<H: Copy + Send + Sync + 'static>(
-        &mut self,
-        name: &str,
-        handler: H,
-        serve: impl Fn(Exchange<(Arc<Service>, H), Unpacked>) -> Answer + Send + Sync + 'static,
-    ) {
-        let (service, bytes_max) = (Arc::clone(&self.service), self.message_bytes);
-        let rpc = Rpc::named(name).expect("a test holds the handlers against the gate's table");
-        self.ours[rpc.number()] = Some(Box::new(move |request| {
-            let state = (Arc::clone(&service), handler);
-            serve(Exchange {
-                state,
-                request,
-                received_bytes_max: bytes_max,
-                sent_bytes_max: bytes_max,
-            })
-        }));
-    }
-}
-
-impl Door for GrpcDoor {
-    fn unary<Q, A>(&mut self, rpc: &'static str, handler: Handler<Q, A>)
-    where
-        Q: Message + Default + 'static,
-        A: Message + 'static,
-    {
-        self.add(rpc, handler, |exchange| exchange.unary(handle));
-    }
-
-    fn stream<Q, A>(&mut self, rpc: &'static str, handler: Handler<Q, Answers<A>>)
-    where
-        Q: Message + Default + 'static,
-        A: Message + 'static,
-    {
-        self.add(rpc, handler, |exchange| {
-            exchange.stream(|state, request| async move {
-                // The connection polls the stream, outside the request's span.
-                let span = tracing::Span::current();
-                let coded = move |item: Result<A, _>| {
-                    item.map_err(|error| span.in_scope(|| status(&error)))
-                };
-                Ok(handle(state, request).await?.map(|answers: Answers<A>| answers.map(coded)))
-            })
-        });
-    }
-}
-
-/// Calls a handler with a request's call and message.
-fn handle<Q, A>(
-    (service, handler): (Arc<Service>, Handler<Q, A>),
-    mut request: tonic::Request<Q>,
-) -> impl Future<Output = Result<tonic::Response<A>, Status>> {
-    let call = Call::take(request.extensions_mut());
-    let work = call.map(|call| handler(service, call, request.into_inner()));
-    async move { answer(work.map_err(|error| status(&error))?.await) }
 }
 
 /// A service that tonic has generated, with its name.

@@ -1,4 +1,4 @@
-//! One gRPC call, from the bytes of its request to those of its answer.
+//! One gRPC call between nodes, from the bytes of its request to those of its answer.
 //!
 //! tonic's generated traits are not used. In each of their methods the compiler would prove anew
 //! that the whole engine may be sent between threads, which takes it minutes in all. In a plain
@@ -8,7 +8,6 @@ use bytes::Bytes;
 use http_body::Body;
 use prost::Message;
 use std::task::{Context, Poll};
-use tokio_stream::Stream;
 use tonic::codegen::{Service, StdError};
 use tonic::server::Grpc;
 use tonic::{Request, Response, Status, Streaming};
@@ -43,18 +42,6 @@ where
     {
         let (mut grpc, once) = (self.grpc::<Q, A>(), Once { state: Some(self.state), handler });
         Box::pin(async move { Ok(grpc.unary(once, self.request).await) })
-    }
-
-    /// One message in, many out.
-    pub(crate) fn stream<Q, A, R, F>(self, handler: Handler<S, Q, F>) -> Answer
-    where
-        F: Future<Output = Outcome<R>> + Send + 'static,
-        Q: Message + Default + 'static,
-        A: Message + 'static,
-        R: Stream<Item = Result<A, Status>> + Send + 'static,
-    {
-        let (mut grpc, once) = (self.grpc::<Q, A>(), Once { state: Some(self.state), handler });
-        Box::pin(async move { Ok(grpc.server_streaming(once, self.request).await) })
     }
 
     /// Many messages in, one out.

@@ -70,6 +70,7 @@ pub struct Service {
     monitor: Arc<Monitor>,
     doctor: Doctor,
     ids: IdBlock,
+    backlog: Arc<writes::Backlog>,
     models: Models,
 }
 
@@ -125,6 +126,7 @@ impl Service {
         };
         Self {
             monitor: Arc::new(Monitor::new(config, watched)),
+            backlog: writes::Backlog::new(Arc::clone(&local.clock)),
             doctor: Doctor::new(config.doctor.interval_s),
             router: Router::new(config, Arc::clone(&local), Arc::clone(&auth), peers.clone()),
             local,

@@ -17,6 +17,7 @@ mod handlers;
 mod local;
 mod monitor;
 mod route;
+mod slow_checks;
 mod table;
 
 pub use convert::{element_out, filter_in, id_type_out, index_out, metric_out, scalar_column_out};

@@ -20,8 +20,8 @@ pub(crate) use merge::{joined_keys, joined_pages};
 pub(crate) use method::Method;
 pub(crate) use names::Name;
 
-use crate::convert;
 use crate::local::Local;
+use crate::{convert, slow_checks};
 use balance::Loads;
 use hedge::Hedges;
 use method::Kind;
@@ -120,6 +120,14 @@ impl Router {
         convert::consistency_in(target.options)?;
         call.note_filter(target.filter);
         let cancel = self.cancel(method.kind, call, target.options);
+        if method.kind != Kind::Figures {
+            call.await_turn(target.database, &cancel).await?;
+        }
+        if target.filter.is_some_and(slow_checks::of_filter)
+            || target.trees.iter().any(slow_checks::of_tree)
+        {
+            slow_checks::step_aside(call, &cancel).await?;
+        }
         if self.is_alone() {
             let collection = call.collection(&self.local.engine, target.database, target.name)?;
             if collection.is_splitting() {

@@ -12,8 +12,8 @@ mod split;
 mod update;
 
 pub use clock::{CommandClock, CommandTime};
-pub(crate) use filter::decode_filter;
 pub use filter::encode_delete_where;
+pub(crate) use filter::{decode_filter, has_slow_filter};
 pub(crate) use guard::{Guard, decode_guard};
 pub use guard::{expired, guard_parts, living, living_parts};
 pub use key::key_part;

@@ -9,6 +9,9 @@
 //! * Files that are made in the background, by merges and index builds, leave half of it. Merges
 //!   that give back more than they write leave an eighth.
 //!
+//! Where the reserve is too small to delete half of the rows and merge a segment, writes leave that
+//! much instead.
+//!
 //! The remaining space is for the log. While the log cannot be written, every write waits.
 
 use std::path::PathBuf;
@@ -35,6 +38,8 @@ pub struct DiskRoom {
     lasting: AtomicU64,
     /// Bytes of rows and deletions in memory, which the next flushes write.
     unsealed: AtomicU64,
+    /// Bytes that deleting half of the rows takes before any come back.
+    for_deletes: AtomicU64,
 }
 
 /// Room for a file that is being made.
@@ -55,6 +60,7 @@ impl DiskRoom {
             promised: AtomicU64::new(0),
             lasting: AtomicU64::new(0),
             unsealed: AtomicU64::new(0),
+            for_deletes: AtomicU64::new(0),
         };
         Arc::new(room)
     }
@@ -74,6 +80,21 @@ impl DiskRoom {
     /// Updates the byte count of rows and deletions in memory.
     pub fn set_unsealed(&self, bytes: u64) {
         self.unsealed.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Updates the bytes that deleting half of the rows takes before any come back.
+    pub fn set_for_deletes(&self, bytes: u64) {
+        self.for_deletes.store(bytes, Ordering::Relaxed);
+    }
+
+    /// The free bytes, if they are too few for writes.
+    pub fn free_if_short(&self) -> Option<u64> {
+        Some(self.available()).filter(|available| *available < self.needed())
+    }
+
+    /// The bytes that stay free for good. A merge and the log each need their part of the reserve.
+    fn kept(&self) -> u64 {
+        self.reserve.max(self.for_deletes.load(Ordering::Relaxed) + self.reserve / 2)
     }
 
     /// Counts an admitted write until the next check: once for the log, and once for its file.
@@ -111,7 +132,7 @@ impl DiskRoom {
             return 0;
         }
         let coming = [&self.unsealed, &self.lasting].map(|bytes| bytes.load(Ordering::Relaxed));
-        coming.into_iter().fold(self.reserve, u64::saturating_add)
+        coming.into_iter().fold(self.kept(), u64::saturating_add)
     }
 
     /// Refuses requests that add data while the disk is nearly full. Reads and requests that free
@@ -192,7 +213,7 @@ impl DiskRoom {
         let left = if given_back > bytes {
             self.reserve / 8
         } else {
-            self.reserve / 2 + self.unsealed.load(Ordering::Relaxed)
+            self.kept() - self.reserve.div_ceil(2) + self.unsealed.load(Ordering::Relaxed)
         };
         self.available().saturating_sub(left)
     }

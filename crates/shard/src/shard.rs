@@ -28,6 +28,7 @@ mod merges;
 mod open;
 mod replica;
 mod seeds;
+mod short_disk;
 mod space;
 mod splits;
 mod write;
@@ -179,6 +180,8 @@ pub struct Shard {
     has_lost_requests: bool,
     /// A flush of this shard is queued or runs; there is one at a time.
     is_flushing: AtomicBool,
+    /// Deletes that wait for a flush, each until a time. Rank: a leaf.
+    waiting_deletes: parking_lot::Mutex<Vec<(std::time::Instant, Reply<()>)>>,
     /// Whether the ticker visits it.
     idleness: idleness::Idleness,
 }
@@ -239,6 +242,7 @@ impl Shard {
     /// Cancels builds because the shard is closing.
     pub fn stop(&self) {
         self.base.stop();
+        self.refuse_deletes();
     }
 
     /// A cancel token for work that should end when the shard closes.

@@ -52,6 +52,11 @@ impl Connections {
         Arc::clone(&self.free).try_acquire_owned().ok()
     }
 
+    /// Whether more than half of the places are taken.
+    pub fn is_crowded(&self) -> bool {
+        self.free.available_permits() < self.max / 2
+    }
+
     /// Counts a new connection.
     pub fn count_opened(&self) {
         self.opened.fetch_add(1, Ordering::Relaxed);

@@ -1,6 +1,7 @@
 //! The other end of a connection.
 
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_access::PasswordMemo;
 use vicinal_types::NodeId;
 
@@ -16,6 +17,20 @@ pub struct Remote {
     pub last_password: PasswordMemo,
     /// The member of the cluster that passes these requests on. None on the public ports.
     pub node: Option<NodeId>,
+    /// Whether a request has come with valid credentials, or needed none on an open server.
+    pub has_caller: AtomicBool,
+}
+
+impl Remote {
+    /// Notes that a request was let in.
+    pub fn note_caller(&self) {
+        self.has_caller.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether no request was let in yet.
+    pub fn is_stranger(&self) -> bool {
+        !self.has_caller.load(Ordering::Relaxed)
+    }
 }
 
 /// The facts that we read from a certificate.

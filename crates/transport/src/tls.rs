@@ -92,6 +92,7 @@ impl Handshakes {
     pub async fn accept(&self, stream: TcpStream) -> io::Result<(Stream, Remote)> {
         stream.set_nodelay(true)?;
         let mut remote = Remote {
+            has_caller: false.into(),
             address: stream.peer_addr()?,
             skips_tls: self.tls.is_some(),
             certificate: None,

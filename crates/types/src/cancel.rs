@@ -50,6 +50,12 @@ impl Cancel {
         Self { whole: Some(Arc::new(self.clone())), ..Self::new(clock, self.deadline) }
     }
 
+    /// The same token, which also stops when `whole` does.
+    #[must_use]
+    pub fn within(self, whole: &Self) -> Self {
+        Self { whole: Some(Arc::new(whole.clone())), ..self }
+    }
+
     /// A token for work that several callers wait for. It stops once all of them have stopped.
     ///
     /// # Panics

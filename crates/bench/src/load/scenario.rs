@@ -62,7 +62,9 @@ pub(super) async fn run(args: &Args, path: &Path) -> Result<(), Failure> {
     let client = builder.connect(&connection.address).await?;
     // Preparing and cleaning up are not measured, so they may retry.
     let patient = args.target.connect().await?;
-    let loaded = client.with_timeout(None).collection(&args.target.collection);
+    // The server hears the deadline. The client does not give up by itself, see `Run::send`.
+    let loaded = client.with_timeout(None).with_write_timeout(scenario.timeout);
+    let loaded = loaded.collection(&args.target.collection);
     let mix = Arc::new(Mix::new(args, &scenario, &patient.describe().await?, loaded)?);
 
     let interrupt = Interrupt::listen()?;
@@ -170,8 +172,12 @@ impl Run {
 
     async fn send(&self, operation: usize, number: u64, due: Duration) {
         let deadline = self.started + due + self.scenario.timeout;
-        let answer = tokio::time::timeout_at(deadline.into(), self.mix.send(operation, number));
-        let (answer, latency) = (answer.await, self.elapsed().saturating_sub(due));
+        let mut sent = Box::pin(Arc::clone(&self.mix).send(operation, number));
+        let answer = tokio::time::timeout_at(deadline.into(), &mut sent).await;
+        let latency = self.elapsed().saturating_sub(due);
+        if answer.is_err() {
+            self.mix.follow(operation, sent);
+        }
         match answer {
             Ok(Ok(())) if latency <= self.scenario.timeout => {
                 self.books.answered(operation, latency)

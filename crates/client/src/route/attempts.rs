@@ -55,7 +55,7 @@ impl<'a> Attempts<'a> {
     }
 
     /// Runs the round until a node answers, or until none is left that might.
-    pub(crate) async fn run<A, F>(mut self, send: impl Fn(Link) -> F) -> Result<A, Failed>
+    pub(crate) async fn run<A, F>(mut self, mut send: impl FnMut(Link) -> F) -> Result<A, Failed>
     where
         F: Future<Output = Result<A, Status>>,
     {

@@ -383,7 +383,7 @@ async fn learn_shard_key(node: &Node, routed: &Routed) {
     }
     let proto::RouteRequest { database, collection } = routed.request.clone();
     let request = proto::DescribeCollectionRequest { database, collection, local: true };
-    let mut stub = node.link.clone().collections();
+    let stub = node.link.clone().collections();
     match timeout(QUESTION_TIMEOUT, stub.describe_collection(request)).await {
         Ok(Ok(described)) => {
             let key = described.into_inner().scaling.map(|scaling| scaling.shard_key);

@@ -8,7 +8,7 @@ use vicinal_cluster::{Committed, Node, Seed, Staging, StateMachine};
 use vicinal_shard::command::format;
 use vicinal_shard::{Shard, ShardLog, WriteOutcome};
 use vicinal_storage::LogPosition;
-use vicinal_types::{Error, ErrorKind, GroupId, Result};
+use vicinal_types::{Cancel, Error, ErrorKind, GroupId, Result};
 
 /// The state that a group's commands build.
 pub(crate) enum Group {
@@ -98,17 +98,17 @@ fn adopt_shard(
 }
 
 impl Catalogue {
-    /// Calls `then` when a command may be proposed. For an update that is after the far values of its
-    /// rows were fetched, so that a store that fails refuses it instead of pausing the shard.
+    /// Calls `then` when a command may be proposed: see [`Shard::before_proposing`].
     pub(crate) fn before_proposing(
         &self,
         group: GroupId,
         command: &Bytes,
+        cancel: Option<Cancel>,
         then: impl FnOnce(Result<()>) + Send + 'static,
     ) {
         let open = || self.shards.read().get(&group)?.opened.clone().ok();
-        match format::is_update(command).then(open).flatten() {
-            Some(shard) => shard.prefetch(command.clone(), Box::new(then)),
+        match open() {
+            Some(shard) => shard.before_proposing(command.clone(), cancel, Box::new(then)),
             None => then(Ok(())),
         }
     }

@@ -66,9 +66,8 @@ impl Catalogue {
         }
     }
 
-    /// Hides a shard whose replay waits for the store, until it has caught up.
-    pub(crate) fn open_later(&self, shard: &Arc<Shard>) {
-        let reason = "its log has an update whose far values have not come from the store yet";
+    /// Hides a shard whose replay waits for the store or takes long, until it has caught up.
+    pub(crate) fn open_later(&self, shard: &Arc<Shard>, reason: &str) {
         tracing::warn!(group = %shard.group, "a shard opens later: {reason}");
         if let Some(hosted) = self.shards.write().get_mut(&shard.group) {
             hosted.opened = Err((vicinal_types::ErrorKind::Unavailable, reason.to_owned()));

@@ -82,7 +82,7 @@ impl Cluster {
             });
         }
         let (this, proposed) = (Arc::clone(self), command.clone());
-        self.catalogue.before_proposing(group, &command, move |ready| match ready {
+        self.catalogue.before_proposing(group, &command, None, move |ready| match ready {
             Ok(()) => this.propose(group, proposed, done),
             Err(error) => done(Verdict::Refused(error.into())),
         });

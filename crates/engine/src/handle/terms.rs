@@ -4,7 +4,7 @@ use crate::journal::Journal;
 use crate::resources::Resources;
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
-use vicinal_types::{Quota, Result};
+use vicinal_types::{Cancel, Quota, Result};
 
 /// Applies to all reads and writes of rows through one [handle](crate::CollectionHandle).
 #[derive(Clone, Default)]
@@ -15,6 +15,8 @@ pub struct Terms {
     pub key: Option<KeyQuota>,
     /// Gets the times of the phases, the plan and the commands.
     pub journal: Option<Arc<Journal>>,
+    /// Ends the trial of a write's filter on a server without peers. The log takes no deadline.
+    pub write_cancel: Option<Cancel>,
 }
 
 /// The rates of one key and their use so far. Clones share them.

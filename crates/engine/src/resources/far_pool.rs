@@ -4,6 +4,7 @@
 //! requests never queue behind the store. Some threads wait only for the SSD, so that hits of L2 get
 //! through while the store hangs.
 
+use crate::options::EngineOptions;
 use crate::request::Done;
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -46,21 +47,22 @@ pub(crate) struct FarTicket {
 type Attempt = Box<dyn FnMut(Result<&Arc<Fetcher>>) -> bool + Send>;
 
 impl FarPool {
-    /// Starts the threads, if the node has a store. `waiting_max` may wait for each, and each first
-    /// calls `prepare`.
+    /// Starts the threads, if the node has a store.
     pub(crate) fn start(
         tiers: &Arc<Tiers>,
         threads: Threads,
-        waiting_max: Duration,
-        prepare: fn(),
+        options: &EngineOptions,
     ) -> Result<Arc<Self>> {
+        let (waiting_max, prepare) = (options.searches_waiting_max, options.prepare_far_thread);
         let start = |name, count: usize| {
             let limit = waiting_max.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX));
             // The admission bounds the queue.
             let workers = Workers::prepared(name, count, usize::MAX, prepare).map_err(|error| {
                 Error::exhausted("no thread could be started for far reads").caused_by(error)
             });
-            workers.map(|workers| (Admission::new(limit, count, 1), workers))
+            workers.map(|workers| {
+                (Admission::new(limit, count, 1, Arc::clone(&options.clock)), workers)
+            })
         };
         let has_threads = tiers.has_store() && threads == Threads::Own;
         let queues = if has_threads {
@@ -146,6 +148,10 @@ impl FarPool {
             Reach::L1 if is_busy => (l2, Reach::L2, Duration::from_millis(5)),
             Reach::L1 | Reach::L2 | Reach::Store => (store, Reach::Store, 2 * self.tiers.trip()),
         };
+        if let Err(late) = admission.check_wait(&ticket.tenant, &ticket.cancel) {
+            attempt(Err(late.into()));
+            return;
+        }
         let permit = match admission.enter(&ticket.tenant, time) {
             Ok(permit) => permit,
             Err(overloaded) => {

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_exec::{Admission, AdmissionStats, Permit, Pools};
-use vicinal_types::{Cancel, Phase};
+use vicinal_types::{Cancel, Clock, Phase};
 
 /// A search runs on the calling thread if it is predicted to take no longer than this many
 /// hand-offs to another thread.
@@ -63,11 +63,11 @@ pub(crate) struct Queues {
 
 impl Queues {
     /// `waiting_max` bounds the predicted time that may wait for each thread.
-    pub(crate) fn new(pools: Arc<Pools>, waiting_max: Duration) -> Self {
+    pub(crate) fn new(pools: Arc<Pools>, waiting_max: Duration, clock: &Arc<dyn Clock>) -> Self {
         let threads = pools.search_threads();
         let waiting_max = waiting_max.saturating_mul(u32::try_from(threads).unwrap_or(u32::MAX));
-        let searches = Admission::new(waiting_max, threads, pools.node_count());
-        Self { pools, searches, reads: Admission::new(waiting_max, threads, 1) }
+        let queue = |pools| Admission::new(waiting_max, threads, pools, Arc::clone(clock));
+        Self { searches: queue(pools.node_count()), reads: queue(1), pools }
     }
 
     /// The figures of both queues together.
@@ -90,7 +90,11 @@ impl Queues {
             }
             Pool::Read => (self.reads.clone(), 0),
         };
-        match admission.enter(&quotas.tenant(&collection), Duration::from_nanos(nanos)) {
+        let tenant = quotas.tenant(&collection);
+        if let Err(late) = admission.check_wait(&tenant, &cancel) {
+            return done(Err(late.into()));
+        }
+        match admission.enter(&tenant, Duration::from_nanos(nanos)) {
             Err(overloaded) => done(Err(overloaded.into())),
             Ok(permit) => {
                 admission.queue(queue, permit, cancel, move |turn| match turn {

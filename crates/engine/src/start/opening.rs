@@ -11,18 +11,24 @@ use std::time::Duration;
 use vicinal_cluster::{CatchUpError, Node, NodeOptions, Peering};
 use vicinal_exec::{Admission, PoolOptions, Pools};
 use vicinal_segment::MemoryBudget;
-use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom, JobKind, unlisted};
+use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom, JobKind, Shard, unlisted};
 use vicinal_storage::{DirLock, Disk, IDENTITY_FILE, Identity, Log, LogOptions, startup_probe};
 use vicinal_tier::{Surroundings, Tiers};
 use vicinal_types::{Error, GroupId, Result, Threads};
 
-/// How long the log of one group may take to be applied at start.
+/// How long the log of the catalogue may take to be applied at start.
 const CATCH_UP_MAX: Duration = Duration::from_secs(3_600);
 
 /// A start waits so many pauses in all for the far values of updates in the logs. Shards that still
 /// lack them open later.
 const FETCH_LOOKS: usize = 500;
 const FETCH_LOOK: Duration = Duration::from_millis(2);
+
+/// A start does not wait for a shard whose replay stays at one command for so long.
+const COMMAND_WAIT_MAX: Duration = Duration::from_secs(2);
+
+const LOG_FILES_IN_RESERVE: u64 = 8;
+const LOG_FILE_BYTES_MIN: u64 = 64 << 10;
 
 /// A leader keeps this part of the longest log for followers that are behind.
 const FOLLOWERS_PART: u64 = 4;
@@ -87,7 +93,7 @@ pub(crate) fn start_node(
     let is_joining = has_joined && !stored.is_of_cluster();
     let welcome = is_joining.then(|| welcome_of(&*options.disk, &options.directory)).transpose()?;
     let log_options = LogOptions {
-        file_bytes: options.log_file_bytes,
+        file_bytes: log_file_bytes(options),
         cache_bytes: options.log_cache_bytes,
         waits_for_room: options.log_waits_for_room,
     };
@@ -122,6 +128,16 @@ pub(crate) fn start_node(
     Ok((node, Arc::new(peers)))
 }
 
+/// The newest file of the log is never removed. So it must fit the disk's reserve many times.
+fn log_file_bytes(options: &EngineOptions) -> u64 {
+    match options.disk_reserve_bytes {
+        0 => options.log_file_bytes,
+        reserve => {
+            options.log_file_bytes.min((reserve / LOG_FILES_IN_RESERVE).max(LOG_FILE_BYTES_MIN))
+        }
+    }
+}
+
 /// Draws the number that tells this process from others on the same data.
 fn begin_process(options: &EngineOptions, identity: Identity) -> Result<Arc<Processes>> {
     let random_seed = options.random_seed ^ options.clock.unix_micros();
@@ -148,16 +164,23 @@ pub(crate) fn replay(
     catalogue.remove_strays()?;
     let mut looks = 0..FETCH_LOOKS;
     for shard in catalogue.shards() {
-        let mut caught_up = node.wait_caught_up(shard.group, CATCH_UP_MAX);
+        let mut caught_up = await_replay(node, &shard, threads);
         while matches!(caught_up, Err(CatchUpError::Paused { .. })) && looks.next().is_some() {
             match threads {
                 Threads::Own => background.pause(FETCH_LOOK),
                 Threads::ByHand => _ = background.step(JobKind::Store),
             }
-            caught_up = node.wait_caught_up(shard.group, CATCH_UP_MAX);
+            caught_up = await_replay(node, &shard, threads);
         }
         match caught_up {
-            Err(CatchUpError::Paused { .. }) => catalogue.open_later(&shard),
+            Err(CatchUpError::Paused { .. }) => catalogue.open_later(
+                &shard,
+                "its log has an update whose far values have not come from the store yet",
+            ),
+            Err(CatchUpError::TimedOut { .. }) if threads == Threads::Own => {
+                catalogue.open_later(&shard, "it still applies a long write of its log; retry");
+                continue;
+            }
             // Other replicas serve the shard, and the steward replaces this one.
             Err(error) if catalogue.peers().is_in_cluster() => tracing::error!("{error}"),
             caught_up => caught_up?,
@@ -166,6 +189,20 @@ pub(crate) fn replay(
         shard.indexes().request_builds();
     }
     Ok(())
+}
+
+/// Waits for as long as a shard makes progress.
+fn await_replay(node: &Node<Group>, shard: &Shard, threads: Threads) -> Result<(), CatchUpError> {
+    loop {
+        let before = shard.applied_index();
+        match node.wait_caught_up(shard.group, COMMAND_WAIT_MAX) {
+            // Only a command that runs holds the state. Other waits are for the disk or a thread.
+            Err(CatchUpError::TimedOut { .. })
+                if threads == Threads::Own
+                    && (shard.applied_index() > before || !shard.is_busy()) => {}
+            outcome => return outcome,
+        }
+    }
 }
 
 fn fresh_identity(options: &EngineOptions) -> Identity {

@@ -94,6 +94,7 @@ impl Rounds {
             if shard.freeze_if_due() {
                 shard.request_flush();
             }
+            shard.tend_short_disk();
             if is_merging {
                 shard.tend_load();
             }

@@ -1,7 +1,7 @@
 //! Tests a flooding tenant and its neighbours, in virtual time.
 
 use super::*;
-use vicinal_types::{Clock as _, TestClock};
+use vicinal_types::TestClock;
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -45,7 +45,7 @@ fn drain(admission: &Admission) {
 
 #[test]
 fn a_flood_of_one_tenant_leaves_the_wait_of_another_bounded() {
-    let (admission, thread) = (Admission::new(1_000 * MS, 1, 1), Thread::default());
+    let (admission, thread) = (queue_of(1_000 * MS, 1, 1), Thread::default());
     let refused = (0..10_000).filter(|_| thread.submit(&admission, "flood", MS).is_err()).count();
     assert_eq!(refused, 9_500, "one tenant alone has half of the limit");
     // Every ten milliseconds the other tenant sends a search of the same cost, while the flood
@@ -69,7 +69,7 @@ fn a_flood_of_one_tenant_leaves_the_wait_of_another_bounded() {
 
 #[test]
 fn tenants_share_by_cost_and_not_by_number() {
-    let (admission, thread) = (Admission::new(10_000 * MS, 1, 1), Thread::default());
+    let (admission, thread) = (queue_of(10_000 * MS, 1, 1), Thread::default());
     for _ in 0..100 {
         thread.submit(&admission, "cheap", MS).expect("room");
     }
@@ -89,7 +89,7 @@ fn tenants_share_by_cost_and_not_by_number() {
 
 #[test]
 fn what_is_refused_says_what_it_would_take_and_when_to_come_again() {
-    let (admission, thread) = (Admission::new(100 * MS, 2, 1), Thread::default());
+    let (admission, thread) = (queue_of(100 * MS, 2, 1), Thread::default());
     thread.submit(&admission, "words", 60 * MS).expect("the first of a tenant");
     let overloaded = thread.submit(&admission, "words", 20 * MS).expect_err("too much");
     assert_eq!(overloaded.retry_after, 20 * MS, "40 ms of room are missing, for two threads");
@@ -109,7 +109,7 @@ fn what_is_refused_says_what_it_would_take_and_when_to_come_again() {
 
 #[test]
 fn what_is_too_late_gives_its_room_to_those_that_are_not() {
-    let (admission, clock) = (Admission::new(90 * MS, 1, 1), Arc::new(TestClock::default()));
+    let (admission, clock) = (queue_of(90 * MS, 1, 1), Arc::new(TestClock::default()));
     let outcomes = Arc::new(Mutex::new(Vec::new()));
     let queue = |name: &'static str, time: Duration| {
         let permit = admission.enter("words", 20 * MS)?;
@@ -133,7 +133,7 @@ fn what_is_too_late_gives_its_room_to_those_that_are_not() {
 
 #[test]
 fn a_search_that_turns_out_dear_counts_as_such() {
-    let admission = Admission::new(100 * MS, 1, 1);
+    let admission = queue_of(100 * MS, 1, 1);
     let queue = |cost| admission.enter("words", cost);
     let mut permit = queue(MS).expect("room");
     permit.raise(90 * MS);
@@ -148,7 +148,7 @@ fn a_search_that_turns_out_dear_counts_as_such() {
 
 #[test]
 fn pools_have_queues_of_their_own_and_one_limit() {
-    let (admission, done) = (Admission::new(90 * MS, 2, 2), Arc::new(Mutex::new(Vec::new())));
+    let (admission, done) = (queue_of(90 * MS, 2, 2), Arc::new(Mutex::new(Vec::new())));
     let queue = |pool, name: &'static str| {
         let done = Arc::clone(&done);
         let permit = admission.enter("words", 20 * MS)?;
@@ -167,10 +167,36 @@ fn pools_have_queues_of_their_own_and_one_limit() {
 
 #[test]
 fn tenants_that_are_gone_are_forgotten() {
-    let (admission, thread) = (Admission::new(100 * MS, 1, 1), Thread::default());
+    let (admission, thread) = (queue_of(100 * MS, 1, 1), Thread::default());
     for tenant in 0..1_000 {
         thread.submit(&admission, &format!("tenant {tenant}"), MS).expect("room");
         admission.run_next(0);
     }
     assert!(admission.inner.state.lock().tenants.len() <= 2 * TENANTS_KEPT + 1);
+}
+
+fn queue_of(limit: Duration, threads: usize, pools: usize) -> Admission {
+    Admission::new(limit, threads, pools, Arc::new(TestClock::default()))
+}
+
+#[test]
+fn a_search_that_would_be_late_is_refused_at_once_and_other_tenants_are_not() {
+    let clock = Arc::new(TestClock::default());
+    let admission = Admission::new(10_000 * MS, 1, 1, clock.clone());
+    for _ in 0..100 {
+        let permit = admission.enter("busy", MS).expect("room");
+        admission.queue(0, permit, Cancel::never(), drop);
+    }
+    // Each takes five times as long as was predicted.
+    for _ in 0..20 {
+        clock.advance(5 * MS);
+        admission.run_next(0);
+    }
+    let within = |time| Cancel::new(clock.clone(), Some(clock.now() + time));
+    let late = admission.check_wait("busy", &within(200 * MS)).expect_err("80 are ahead");
+    assert!(late.wait.abs_diff(400 * MS) < MS, "{late}");
+    assert_eq!(admission.check_wait("busy", &within(600 * MS)), Ok(()));
+    assert_eq!(admission.check_wait("busy", &Cancel::never()), Ok(()));
+    assert_eq!(admission.check_wait("calm", &within(200 * MS)), Ok(()));
+    assert_eq!(admission.stats().refused, 1);
 }

@@ -2,6 +2,7 @@
 
 use super::compare::{column_of, stored};
 use super::{Checker, leaf};
+use crate::allowance;
 use crate::error::{FilterError, Span};
 use crate::exact::Exact;
 use crate::json::Found;
@@ -158,6 +159,7 @@ impl<'a> Checker<'a> {
                     let what = format!("parameter {{{name}}} is {kind}, a list is expected here");
                     return self.fail(node.span.clone(), what);
                 };
+                self.charge(node, allowance::bytes_of(value))?;
                 values.iter().map(|value| (value.clone(), node.span.clone())).collect()
             }
             NodeKind::Column(_) | NodeKind::Value(_) | NodeKind::Call(..) => {

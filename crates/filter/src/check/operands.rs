@@ -12,12 +12,22 @@ use vicinal_types::{ColumnType, IdType, ScalarType, Schema};
 /// Columns that an error lists.
 const LISTED_MAX: usize = 8;
 
+/// The memory of an operand, with its share of the test that it stands in.
+const OPERAND_BYTES: usize = 128;
+
 const NO_LIST: &str =
     "a list stands behind `in`, in contains_any and contains_all, or for an array";
 
 impl<'a> Checker<'a> {
     /// A node that stands for a value.
     pub(super) fn operand(&mut self, node: &'a Node) -> Result<Operand, FilterError> {
+        let operand = self.uncharged(node)?;
+        let text_bytes =
+            if let Operand::Constant(Value::Text(text)) = &operand { text.len() } else { 0 };
+        self.charge(node, OPERAND_BYTES + text_bytes).map(|()| operand)
+    }
+
+    fn uncharged(&mut self, node: &'a Node) -> Result<Operand, FilterError> {
         match node.kind() {
             NodeKind::Column(name) => self.named(name, node),
             NodeKind::Value(value) => self.constant(value, node),

@@ -4,6 +4,7 @@ use super::EvaluateError;
 use super::bits::{Bits, Block};
 use crate::json::Found;
 use crate::plan::operand::ColumnRef;
+use crate::watch;
 use arrow_array::cast::AsArray;
 use arrow_array::types::{Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array, ArrayRef, StringArray};
@@ -177,16 +178,23 @@ impl<'a> Texts<'a> {
         let mut at = self.offsets[block.start] as usize;
         let Some(&last) = ends.last() else { return };
         let mut row = 0;
+        // The search of one row at a time can be stopped.
+        if last as usize - at > watch::STEPS_PER_LOOK {
+            let text = |row| self.bytes(block.start + row);
+            let has_it = |text: &[u8]| watch::spend(text.len()) && finder.find(text).is_some();
+            return super::bits::each(&block.full(), out, |row| has_it(text(row)));
+        }
+        watch::spend(last as usize - at);
         while let Some(found) = finder.find(&self.bytes[at..last as usize]) {
             let start = at + found;
             while (ends[row] as usize) <= start {
                 row += 1;
             }
             let end = ends[row] as usize;
-            at = start + 1;
+            // A later match in this row would cross its end too.
+            at = end;
             if start + finder.needle().len() <= end {
                 out[row / 64] |= 1 << (row % 64);
-                at = end;
             }
         }
     }
@@ -197,9 +205,10 @@ impl<'a> Texts<'a> {
 }
 
 impl Lists<'_> {
-    /// The places of a row's items.
+    /// The places of a row's items. There are none once the evaluation is stopped.
     #[inline]
     pub(super) fn range(&self, row: usize) -> std::ops::Range<usize> {
-        self.offsets[row] as usize..self.offsets[row + 1] as usize
+        let items = self.offsets[row] as usize..self.offsets[row + 1] as usize;
+        if watch::spend(items.len()) { items } else { 0..0 }
     }
 }

@@ -13,6 +13,7 @@ use crate::place::Place;
 use crate::plan::circle::Circle;
 use crate::plan::operand::Kind;
 use crate::plan::{Condition, Constants, Plan, Test};
+use crate::watch;
 use arrow_array::Array as _;
 use arrow_buffer::NullBuffer;
 use std::collections::BTreeSet;
@@ -198,6 +199,9 @@ impl<'a> RowTask<'a> {
 
     /// Whether the plan is true.
     pub(super) fn passes(&self, at: At<'_>) -> bool {
+        if !watch::spend(0) {
+            return false;
+        }
         match self {
             Self::Constant(value) => *value,
             Self::And(tasks) => tasks.iter().all(|task| task.passes(at)),

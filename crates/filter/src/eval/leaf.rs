@@ -6,9 +6,13 @@ use super::bits::{self, Bits, Block, each, load, pack};
 use super::sets::{IntSet, TextSet, ValueSet, float_bits};
 use crate::number::f32_range;
 use crate::plan::{Leaf, Set, Test};
+use crate::watch;
 use arrow_array::ArrayRef;
 use arrow_buffer::BooleanBuffer;
 use std::ops::Bound;
+
+/// Bytes that are hashed or compared in the time of a step.
+const BYTES_PER_STEP: usize = 16;
 
 /// A test with the values that it reads.
 pub(super) enum LeafTask<'a> {
@@ -101,7 +105,7 @@ impl<'a> LeafTask<'a> {
                 each(mask, out, |row| set.contains(float_bits(values.get(start + row))));
             }
             Self::Texts(values, set) => {
-                each(mask, out, |row| set.contains(values.bytes(start + row)));
+                each(mask, out, |row| is_among(set, values.bytes(start + row)));
             }
             Self::Text(values, Test::Like(like)) if bits::is_dense(mask, block) => {
                 match like.only_contains() {
@@ -135,7 +139,7 @@ impl<'a> LeafTask<'a> {
             Self::Bools(values, set) => set.contains(&values.value(row)),
             Self::Ints(values, set) => set.contains(values.get(row)),
             Self::Floats(values, set) => set.contains(float_bits(values.get(row))),
-            Self::Texts(values, set) => set.contains(values.bytes(row)),
+            Self::Texts(values, set) => is_among(set, values.bytes(row)),
             Self::Text(values, test) => test.passes_text(values.bytes(row)),
             Self::Any(lists, set) => lists.range(row).any(item_test(&lists.items, set)),
             Self::All(lists, set) => {
@@ -143,6 +147,11 @@ impl<'a> LeafTask<'a> {
             }
         }
     }
+}
+
+#[inline]
+fn is_among(set: &TextSet<'_>, text: &[u8]) -> bool {
+    watch::spend(text.len() / BYTES_PER_STEP) && set.contains(text)
 }
 
 /// Equivalent to `min <= value && value <= max`. For 64 bits it makes one comparison of the
@@ -198,8 +207,27 @@ fn int_set(values: Ints<'_>, set: &IntSet, block: Block, mask: &Bits, out: &mut 
 }
 
 impl Test {
+    /// The steps that a string of so many bytes takes at worst.
+    pub(crate) fn steps(&self, bytes: usize) -> usize {
+        match self {
+            Self::Like(like) => like.steps(bytes),
+            Self::Matches(regex) => regex.steps(bytes),
+            Self::IsNull
+            | Self::In(_)
+            | Self::IntRange { .. }
+            | Self::FloatRange { .. }
+            | Self::TextRange { .. }
+            | Self::Prefix(_)
+            | Self::ContainsAny(_)
+            | Self::ContainsAll(_) => 0,
+        }
+    }
+
     /// Whether a string passes a test of strings.
     pub(crate) fn passes_text(&self, text: &[u8]) -> bool {
+        if !watch::spend(text.len() / BYTES_PER_STEP) {
+            return false;
+        }
         match self {
             Self::In(Set::Texts(set)) => {
                 set.binary_search_by(|own| own.as_bytes().cmp(text)).is_ok()

@@ -100,9 +100,6 @@ impl Views {
 
     /// Describes the requests in flight, oldest first.
     pub fn in_flight(&self) -> Vec<v1::RequestInFlight> {
-        // A record that ends takes its stripe's lock, so none is held while one is looked at.
-        let of_stripe =
-            |stripe: &Mutex<Stripe>| Vec::from_iter(stripe.lock().in_flight.values().cloned());
         let describe = |record: Arc<Record>| v1::RequestInFlight {
             request_id: format!("{:016x}", record.id),
             rpc: record.rpc.name().to_owned(),
@@ -111,10 +108,29 @@ impl Views {
             after_phase: record.journal.times().last().map_or("", |(name, _)| name).to_owned(),
             age_us: micros(record.journal.age()),
         };
-        let records = self.stripes.iter().flat_map(of_stripe).filter_map(|weak| weak.upgrade());
-        let mut all: Vec<_> = records.map(describe).collect();
+        let mut all: Vec<_> = self.records().map(describe).collect();
         all.sort_by_key(|request| std::cmp::Reverse(request.age_us));
         all
+    }
+
+    /// The requests that still have work although they have failed: their RPCs, and the time since
+    /// their deadlines. The latest comes last.
+    pub fn overdue(&self) -> Vec<(&'static str, Duration)> {
+        let late = |record: Arc<Record>| {
+            let facts = record.facts.lock();
+            let timeout = facts.timeout.filter(|_| facts.code != Some(Code::Ok))?;
+            Some((record.rpc.name(), record.journal.age().checked_sub(timeout)?))
+        };
+        let mut all = Vec::from_iter(self.records().filter_map(late));
+        all.sort_by_key(|(_, late)| *late);
+        all
+    }
+
+    fn records(&self) -> impl Iterator<Item = Arc<Record>> {
+        // A record that ends takes its stripe's lock, so none is held while one is looked at.
+        let of_stripe =
+            |stripe: &Mutex<Stripe>| Vec::from_iter(stripe.lock().in_flight.values().cloned());
+        self.stripes.iter().flat_map(of_stripe).filter_map(|weak| weak.upgrade())
     }
 
     /// Whether a forwarded read took long enough to make the whole request slow, or nearly so.

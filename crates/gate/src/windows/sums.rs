@@ -7,7 +7,7 @@ use vicinal_api::v1::{Resources, RpcWindow, Window};
 
 /// Counts a request by its latency.
 pub(crate) fn note_latency(rpc: &mut RpcWindow, us: u64) {
-    rpc.min_us = if rpc.requests == 0 { us } else { rpc.min_us.min(us) };
+    rpc.min_us = if rpc.buckets.is_empty() { us } else { rpc.min_us.min(us) };
     rpc.max_us = rpc.max_us.max(us);
     rpc.requests += 1;
     rpc.total_us += us;
@@ -44,7 +44,9 @@ pub(crate) fn add_rpc(all: &mut Vec<RpcWindow>, more: &RpcWindow) {
     sum.slow += more.slow;
     sum.items += more.items;
     sum.total_us += more.total_us;
-    (sum.min_us, sum.max_us) = (sum.min_us.min(more.min_us), sum.max_us.max(more.max_us));
+    let timed = [&*sum, more].into_iter().filter(|of| !of.buckets.is_empty());
+    sum.min_us = timed.map(|of| of.min_us).min().unwrap_or(0);
+    sum.max_us = sum.max_us.max(more.max_us);
     sum.recall_sum += more.recall_sum;
     sum.recall_count += more.recall_count;
     add_buckets(sum, more.first_bucket, &more.buckets);
@@ -105,7 +107,7 @@ pub fn fill_percentiles(window: &mut Window) {
 }
 
 fn percentile(rpc: &RpcWindow, permille: u64) -> u64 {
-    let (rank, mut seen) = ((rpc.requests * permille).div_ceil(1_000), 0);
+    let (rank, mut seen) = ((rpc.buckets.iter().sum::<u64>() * permille).div_ceil(1_000), 0);
     let found = (rpc.first_bucket..).zip(&rpc.buckets).find(|(_, count)| {
         seen += **count;
         seen >= rank

@@ -39,6 +39,8 @@ pub struct Moment {
     pub is_building: bool,
     /// Requests of clients.
     pub requests: u64,
+    /// Those that were refused because of the load.
+    pub shed: u64,
     /// Searches of one query among them.
     pub searches: u64,
     /// The p99 of these.
@@ -102,6 +104,8 @@ pub struct NodeSigns {
     pub certificates: Vec<(&'static str, i64)>,
     /// The seconds since the last snapshot, or since the start if there is none.
     pub unsaved_s: Option<u64>,
+    /// The RPCs of the requests that work on behind their deadlines, and for how long, ascending.
+    pub overdue: Vec<(&'static str, std::time::Duration)>,
     /// Why the collector last refused traces.
     pub trace_failure: Option<String>,
     /// Why the log has failed.

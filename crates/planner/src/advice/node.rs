@@ -11,6 +11,9 @@ const UNCOUNTED_BYTES_MIN: u64 = 256 << 20;
 /// A server that keeps up gives each of its tasks a turn within a few milliseconds.
 const LATE_NANOS: u64 = 100_000_000;
 
+/// A write that only just misses its deadline ends sooner.
+const OVERDUE_S: u64 = 5;
+
 pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
     let rules = [
         log_failed,
@@ -21,6 +24,7 @@ pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
         open_files,
         throttled,
         overloaded,
+        overdue,
         backlog,
         syncs,
         snapshots,
@@ -216,16 +220,40 @@ fn overloaded(evidence: &Evidence) -> Option<Finding> {
     let is_late = |it: &Moment| u64::from(it.late_nanos >= LATE_NANOS && it.requests >= 20);
     let count = evidence.sum(is_late);
     let mean = share(evidence.sum(|it| is_late(it) * it.late_nanos), count);
-    let sign = format!(
-        "The threads that read requests were behind {count} times, by {} on average.",
-        time(mean)
-    );
-    let cause = "Requests come faster than the node has CPU time for. They wait unread, which `top` and `slow` do not show.";
+    let (shed, shedding_s) = (evidence.sum(|it| it.shed), evidence.sum(|it| (it.shed > 0).into()));
+    let sign = if shedding_s >= 3 {
+        format!("{shed} requests were refused because they would have waited too long.")
+    } else {
+        format!(
+            "The threads that read requests were behind {count} times, by {} on average.",
+            time(mean)
+        )
+    };
+    let cause = "Requests come faster than the node can answer them.";
     let advice = "Give the node more cores, add nodes, or send batches. If `top` shows little CPU, another program takes the cores, or `server.worker_threads` is too low.";
     let command = "vicinal top --span 10min --step 30s";
-    (count >= 3).then(|| Finding {
-        figures: vec![("late_us", mean / 1e3), ("late_count", count as f64)],
+    (count >= 3 || shedding_s >= 3).then(|| Finding {
+        figures: vec![
+            ("late_us", mean / 1e3),
+            ("late_count", count as f64),
+            ("refused", shed as f64),
+        ],
         ..plain("overloaded", Priority::Felt, [&sign, cause, advice, command])
+    })
+}
+
+fn overdue(evidence: &Evidence) -> Option<Finding> {
+    let all = &evidence.node.overdue;
+    let (rpc, late) = all.last().filter(|(_, late)| late.as_secs() >= OVERDUE_S)?;
+    let (count, seconds) = (all.len(), late.as_secs());
+    let sign = format!(
+        "Requests that go on behind their deadlines: {count}. One of {rpc} has for {seconds} s."
+    );
+    let cause = "A write or a change cannot be taken back once it is in the log. It waits for the disk, or for a long write before it.";
+    let advice = "Look at the phases of these requests. If one is a read, report it as a bug.";
+    Some(Finding {
+        figures: vec![("overdue_count", count as f64), ("overdue_s", seconds as f64)],
+        ..plain("overdue_requests", Priority::Felt, [&sign, cause, advice, "vicinal profile tasks"])
     })
 }
 

@@ -105,6 +105,8 @@ const CASES: &[Case] = &[
     ("overloaded", 2, 3, |it, n| last(it, n, |it| it.late_nanos = 100 * MS)),
     ("overloaded", 99, 100, |it, n| last(it, 60, |it| it.late_nanos = n * MS)),
     ("overloaded", 19, 20, |it, n| last(it, 60, |it| (it.late_nanos, it.requests) = (900 * MS, n))),
+    ("overloaded", 2, 3, |it, n| last(it, n, |it| it.shed = 50)),
+    ("overdue_requests", 4, 5, |it, n| it.node.overdue = vec![("Rows.Delete", std::time::Duration::from_secs(n))]),
     ("flush_backlog", 599, 600, |it, n| {
         last(it, n, |it| it.flushes_waiting = 1);
         last(it, 1, |it| it.flushes_waiting = 9);

@@ -58,6 +58,11 @@ impl AnswerMemory {
         Self { of_node, bytes: AtomicU64::new(bytes), is_refused: AtomicBool::new(false) }
     }
 
+    /// The bytes that it has reserved.
+    pub fn reserved_bytes(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
     /// Reserves memory for more of the answer. Returns whether there was room.
     pub fn take(&self, bytes: usize) -> bool {
         let Some(node) = &self.of_node else { return true };

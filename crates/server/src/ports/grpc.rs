@@ -6,7 +6,7 @@
 mod connection;
 mod cork;
 
-use super::ACCEPT_PAUSE;
+use super::{ACCEPT_PAUSE, STRANGER_WAIT};
 use crate::door::GrpcDoor;
 use crate::entrance::Entrance;
 use connection::Connection;
@@ -182,11 +182,24 @@ impl GrpcPort {
         self.handshakes.accept(stream).await.map(Some)
     }
 
+    /// Returns once others need the place of a connection on which no request was let in. A client
+    /// may open its connections long before it uses them, so they stay while there is room.
+    async fn unwanted(&self, remote: Arc<Remote>) {
+        while remote.is_stranger() {
+            tokio::time::sleep(STRANGER_WAIT).await;
+            if remote.is_stranger() && self.connections.is_crowded() {
+                return;
+            }
+        }
+        std::future::pending().await
+    }
+
     /// Serves one connection until it ends, is too old, or the server stops.
     async fn converse(&self, stream: Stream, remote: Arc<Remote>, mut stop: watch::Receiver<bool>) {
         let door = Arc::clone(&self.door);
         let (age, grace, opened) = (self.age.unwrap_or(Duration::MAX), self.grace, Instant::now());
         let end = opened.checked_add(age.saturating_add(grace));
+        let unwanted = self.unwanted(Arc::clone(&remote));
         let service = service_fn(move |request| {
             let (door, remote) = (Arc::clone(&door), Arc::clone(&remote));
             // Boxed, or hyper and tokio would copy its kilobytes five times.
@@ -205,6 +218,7 @@ impl GrpcPort {
         let mut connection = pin!(self.http2.serve_connection(TokioIo::new(io), service));
         let ended = tokio::select! {
             ended = cork.drive(connection.as_mut()) => ended,
+            () = unwanted => return tracing::debug!("a connection without a caller gave up its place"),
             _ = tokio::time::timeout(age, stopped(&mut stop)) => {
                 connection.as_mut().graceful_shutdown();
                 cork.drive(connection).await

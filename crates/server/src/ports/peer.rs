@@ -130,6 +130,7 @@ impl PeerPort {
         session: Session,
     ) -> io::Result<()> {
         let remote = Arc::new(Remote {
+            has_caller: true.into(),
             address: stream.get_ref().0.peer_addr()?,
             skips_tls: false,
             certificate: None,

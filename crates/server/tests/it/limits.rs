@@ -54,18 +54,23 @@ async fn until<T>(mut ask: impl AsyncFnMut() -> Option<T>) -> T {
 }
 
 #[tokio::test]
-async fn requests_beyond_the_limit_are_shed_and_health_still_answers() {
+async fn requests_beyond_the_limit_are_shed_and_health_and_operators_get_through() {
     let server = TestServer::start_with(|config| config.limits.max_requests = 1).await;
+    server.create("docs").await;
+    let request = || v1::CountRequest { collection: "docs".to_owned(), ..Default::default() };
     let open = open_call(&server.channel).await;
-    let shed = until(async || server.admin().stats(v1::StatsRequest {}).await.err()).await;
+    // The call takes the only place before a count can.
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    let shed = until(async || server.rows().count(request()).await.err()).await;
     assert_eq!(shed.code(), Code::ResourceExhausted, "{shed}");
     assert!(shed.message().contains("limits.max_requests"), "{shed}");
+    server.admin().stats(v1::StatsRequest {}).await.expect("a spare place");
     let mut health = tonic_health::pb::health_client::HealthClient::new(server.channel.clone());
     health.check(tonic_health::pb::HealthCheckRequest::default()).await.expect("healthy");
     open.send.send(v1::StatsRequest {}).await.expect("a server that listens");
     drop(open.send);
     open.answer.await.expect("no panic").expect("the first call is answered");
-    until(async || server.admin().stats(v1::StatsRequest {}).await.ok()).await;
+    until(async || server.rows().count(request()).await.ok()).await;
 }
 
 #[tokio::test]

@@ -24,7 +24,9 @@ pub fn filter_in(mut filter: v1::Filter) -> Result<RowFilter> {
             ));
         }
     };
-    Ok(RowFilter { expression, parameters: parameters_in(filter, "filter")? })
+    let filter = RowFilter { expression, parameters: parameters_in(filter, "filter")? };
+    filter.check_uses()?;
+    Ok(filter)
 }
 
 /// Parses the expression of a formula.

@@ -1,8 +1,12 @@
 //! Writing rows.
 
+mod backlog;
+
+pub(super) use backlog::Backlog;
+
 use super::{Service, write_error};
-use crate::convert;
 use crate::route::Name;
+use crate::{convert, slow_checks};
 use vicinal_api::v1;
 use vicinal_engine::{Collection, CollectionHandle, Copies, Missing, Write, WriteOutcome};
 use vicinal_gate::{Call, CancelOnDrop};
@@ -14,6 +18,19 @@ struct Place {
     collection: String,
     /// The tenant of a delete or an update, if the request names it.
     key: Option<v1::Value>,
+    /// Whether checking its filter may take long.
+    has_slow_check: bool,
+}
+
+impl Place {
+    fn new(database: String, collection: String, filter: Option<&v1::Filter>) -> Self {
+        Self {
+            database,
+            collection,
+            key: None,
+            has_slow_check: filter.is_some_and(slow_checks::of_filter),
+        }
+    }
 }
 
 impl Service {
@@ -27,6 +44,10 @@ impl Service {
     ) -> Result<WriteOutcome> {
         let (id, router) = (convert::request_id_in(options)?, &self.router);
         let cancel = &self.local.cancel(call, options.map_or(0, |options| options.timeout_ms));
+        call.await_turn(&place.database, cancel).await?;
+        if place.has_slow_check {
+            slow_checks::step_aside(call, cancel).await?;
+        }
         let id = (id, place.key.as_ref());
         let name = Name { database: &place.database, name: &place.collection };
         if router.is_alone() {
@@ -57,7 +78,8 @@ impl Service {
         (mut request_id, key): (Option<RequestId>, Option<&v1::Value>),
         parse: impl FnOnce(&Collection) -> Result<Write>,
     ) -> Result<WriteOutcome> {
-        let collection = &convert::keyed(collection.clone(), key)?;
+        let collection =
+            &convert::keyed(collection.clone(), key)?.writing_until(cancel.cancel().clone());
         if collection.row_rule().is_some() {
             request_id = request_id.map(|id| call.principal().own_request_id(id));
         }
@@ -75,8 +97,14 @@ impl Service {
             call.lap(Phase::Wait);
             cancel.cancel().check()?;
         }
+        let bytes = call.record().facts.lock().bytes;
+        let counted = self.backlog.enter(collection.id, bytes, cancel.cancel())?;
         let outcome = self.local.called_back(call, cancel, |done| {
-            collection.write(write, request_id, done);
+            let done = move |outcome| {
+                drop(counted);
+                done(outcome);
+            };
+            collection.write(write, request_id, Box::new(done));
             call.lap(Phase::Handler);
         });
         let outcome = outcome.await;
@@ -99,7 +127,7 @@ impl Service {
         call: &Call,
         request: v1::InsertRequest,
     ) -> Result<v1::InsertResponse> {
-        let place = Place { database: request.database, collection: request.collection, key: None };
+        let place = Place::new(request.database, request.collection, None);
         let rows = request.rows;
         let outcome = self
             .write(call, &place, request.options.as_ref(), |collection| {
@@ -119,7 +147,7 @@ impl Service {
         call: &Call,
         request: v1::UpsertRequest,
     ) -> Result<v1::UpsertResponse> {
-        let place = Place { database: request.database, collection: request.collection, key: None };
+        let place = Place::new(request.database, request.collection, request.condition.as_ref());
         let (rows, condition) = (request.rows, request.condition);
         let missing = if request.existing_only { Missing::LeaveOut } else { Missing::Insert };
         let outcome = self
@@ -143,7 +171,7 @@ impl Service {
     ) -> Result<v1::UpdateResponse> {
         let v1::UpdateRequest { database, collection, ids, filter, columns, options, key } =
             request;
-        let place = Place { database, collection, key };
+        let place = Place { key, ..Place::new(database, collection, filter.as_ref()) };
         call.note_filter(filter.as_ref());
         let outcome = self
             .write(call, &place, options.as_ref(), |collection| {
@@ -163,7 +191,7 @@ impl Service {
         call: &Call,
         request: v1::DropTenantRequest,
     ) -> Result<v1::DropTenantResponse> {
-        let place = Place { database: request.database, collection: request.collection, key: None };
+        let place = Place::new(request.database, request.collection, None);
         let delete = |collection: &Collection| {
             let key = request.key.ok_or_else(|| Error::invalid("there is no key; set `key`"))?;
             let key = convert::key_in(key)?;
@@ -184,12 +212,11 @@ impl Service {
         call: &Call,
         request: v1::DeleteRequest,
     ) -> Result<v1::DeleteResponse> {
-        let place =
-            Place { database: request.database, collection: request.collection, key: request.key };
-        let (ids, filter) = (request.ids, request.filter);
+        let v1::DeleteRequest { database, collection, ids, filter, options, key } = request;
+        let place = Place { key, ..Place::new(database, collection, filter.as_ref()) };
         call.note_filter(filter.as_ref());
         let outcome = self
-            .write(call, &place, request.options.as_ref(), |collection| match (ids, filter) {
+            .write(call, &place, options.as_ref(), |collection| match (ids, filter) {
                 (Some(_), Some(_)) => {
                     Err(Error::invalid("a delete has ids or a filter; send them one by one"))
                 }

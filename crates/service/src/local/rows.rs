@@ -30,7 +30,7 @@ impl Local {
         let get = Get { ids, columns, partial_ok: convert::partial_ok_in(options) };
         let get = |done| collection.get_then(get, cancel.cancel().clone(), done);
         let found = self.called_back(call, &cancel, get).await?;
-        call.keep(found.memory);
+        call.keep(found.memory).await;
         let missing_rows = [missing_rows(&collection, options)?, found.missing].concat();
         let rows = Some(convert::rows_out(&collection, found.rows)?);
         Ok(v1::GetResponse { rows, missing_rows, read_at: Vec::new() })
@@ -66,7 +66,7 @@ impl Local {
             collection.scroll(scroll, cancel.cancel().clone(), done);
         });
         let page = page.await?;
-        call.keep(page.memory);
+        call.keep(page.memory).await;
         let rows = Some(convert::rows_out(&collection, page.rows)?);
         let (next, missing_rows) =
             (page.next.unwrap_or_default(), [missing_rows, page.missing].concat());

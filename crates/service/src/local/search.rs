@@ -75,7 +75,7 @@ impl Local {
                 collection.search(asked.search, until, done);
             })
             .await?;
-        call.keep(std::mem::take(&mut answer.memory));
+        call.keep(std::mem::take(&mut answer.memory)).await;
         call.record().facts.lock().search = Some(answer.report);
         let next = answer.results.first_mut().and_then(|hits| hits.next.take());
         let answer = convert::batch_out(collection, answer, self.since(start))?;
@@ -96,7 +96,7 @@ impl Local {
         }
         let missing_rows = missing_rows(collection, &asked.search.common)?;
         let (mut answer, took) = self.run_trees(call, cancel, collection, asked).await?;
-        call.keep(std::mem::take(&mut answer.found.memory));
+        call.keep(std::mem::take(&mut answer.found.memory)).await;
         call.record().facts.lock().search = Some(answer.found.report);
         let (answer, next) = convert::trees_out(collection, answer, took)?;
         Ok((self.finished(collection, answer, missing_rows, cached), next))

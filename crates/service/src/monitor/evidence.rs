@@ -37,6 +37,7 @@ impl Monitor {
             memory,
             memory_limit_bytes: activity.memory_limit_bytes,
             open_files: process::open_files(),
+            overdue: self.records.views.overdue(),
             trace_failure: self.exports.failure(),
             log_failure: engine.failure(),
             levels: Some((level.in_force, level.program)),

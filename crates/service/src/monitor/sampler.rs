@@ -156,6 +156,7 @@ fn moment(before: &Counters, now: &Counters, window: &v1::Window, tally: &Tally)
         flushes_waiting: jobs.iter().filter(|of| of.kind == "flush").map(|of| of.waiting).sum(),
         is_building: jobs.iter().any(builds),
         requests: window.rpcs.iter().map(|of| of.requests).sum(),
+        shed: tally.shed,
         searches: searches.map_or(0, |of| of.requests),
         search_p99_nanos: searches.map_or(0, |of| of.p99_us.saturating_mul(1_000)),
         predicted_nanos: tally.predicted_nanos,

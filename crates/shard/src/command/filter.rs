@@ -103,6 +103,19 @@ pub(super) fn filter_part(
     Ok(Part { kind, column: ColumnId(0), bytes: bytes.into() })
 }
 
+/// Whether a write has a filter that [may be slow](Expression::may_be_slow).
+pub(crate) fn has_slow_filter(parts: &[Part]) -> bool {
+    #[derive(Deserialize)]
+    struct Written {
+        text: String,
+    }
+    let filters =
+        parts.iter().filter(|of| matches!(of.kind, PartKind::Filter | PartKind::Condition));
+    filters
+        .filter_map(|part| serde_json::from_slice::<Written>(&part.bytes).ok())
+        .any(|written| Expression::parse(&written.text).is_ok_and(|of| of.may_be_slow()))
+}
+
 /// Decodes the filter of a write by filter. It reads the columns that it was checked against.
 /// Expired rows do not pass.
 pub(crate) fn decode_filter(
@@ -140,6 +153,6 @@ pub(super) fn decode_part(
         expression: Expression::parse_stored(&body.text, grammar).map_err(|_| wrong())?,
         parameters: body.parameters.into_iter().collect(),
     };
-    CompiledFilter::new(&schema.map_err(|_| wrong())?, &filter, envelope.time.wall_micros)
+    CompiledFilter::of_log(&schema.map_err(|_| wrong())?, &filter, envelope.time.wall_micros)
         .map_err(|_| wrong())
 }

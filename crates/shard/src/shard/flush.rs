@@ -115,6 +115,7 @@ impl Shard {
             self.files.note_flush(outcome, now);
         }
         self.is_flushing.store(false, Ordering::Release);
+        self.release_deletes();
         self.indexes.request_builds();
         if self.has_files_to_write() && self.is_flushed() {
             self.request_flush();

@@ -5,6 +5,7 @@
 //! wakes nobody delays work, and never loses it.
 
 use super::Shard;
+use super::short_disk::DeleteRoom;
 use parking_lot::Mutex;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -29,6 +30,8 @@ pub struct Footprint {
     pub history_bytes: u64,
     /// What the next flushes will write.
     pub unsealed_bytes: u64,
+    /// What deletes would need of the disk.
+    pub delete_room: DeleteRoom,
     /// The working set of searches in the chosen indexes.
     pub index_bytes: u64,
 }
@@ -121,6 +124,7 @@ impl Shard {
             id_map_bytes: id_maps as u64,
             history_bytes: history as u64,
             unsealed_bytes: self.unsealed_bytes(),
+            delete_room: self.delete_room(),
             index_bytes: self.indexes.index_bytes(),
         }
     }
@@ -173,6 +177,7 @@ impl std::iter::Sum for Footprint {
             id_map_bytes: sum.id_map_bytes + more.id_map_bytes,
             history_bytes: sum.history_bytes + more.history_bytes,
             unsealed_bytes: sum.unsealed_bytes + more.unsealed_bytes,
+            delete_room: sum.delete_room.beside(more.delete_room),
             index_bytes: sum.index_bytes + more.index_bytes,
         })
     }

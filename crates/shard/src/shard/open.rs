@@ -65,6 +65,7 @@ impl Shard {
             has_long_texts: AtomicBool::new(has_long_texts),
             has_lost_requests,
             is_flushing: AtomicBool::new(false),
+            waiting_deletes: Default::default(),
             idleness: Default::default(),
         };
         Ok((Arc::new(shard), applied))

@@ -8,8 +8,10 @@ mod fence;
 mod fetching;
 mod live_rows;
 mod lookup;
+mod proposing;
 mod requests;
 mod state;
+mod trial;
 mod update;
 
 pub use deletions::Deletions;

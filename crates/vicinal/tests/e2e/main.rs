@@ -3,6 +3,7 @@
 mod access;
 mod cluster;
 mod columns;
+mod costs;
 mod damage;
 mod deploy;
 mod embed;

@@ -139,3 +139,21 @@ fn benchmarks_leave_nothing_behind_even_when_interrupted() {
     running.ended().says(&["interrupted"]);
     assert_eq!(server.run(&["count", "-c", "rows"]).trim(), "100");
 }
+
+#[test]
+fn writes_that_time_out_while_the_server_is_paused_leave_no_rows() {
+    use rustix::process::{Pid, Signal, kill_process};
+    let directory = tempfile::tempdir().expect("a directory");
+    let server = filled(directory.path());
+    let text = "users: 50\nrate: 4\nduration: 4s\ntimeout: 100ms\nmix:\n  - replace: {ids: 500, rows: 20}\n";
+    let mut run = Starting::new(load(&server, &scenario(directory.path(), text)));
+    let count = || server.run(&["count", "-c", "rows"]).trim().to_owned();
+    crate::process::until("the run's rows", || (count() == "600").then_some(()));
+    let pid = Pid::from_raw(server.id().cast_signed()).expect("a process");
+    kill_process(pid, Signal::STOP).expect("a process of ours");
+    let said = run.line_with("late writes");
+    kill_process(pid, Signal::CONT).expect("a process of ours");
+    let ended = run.ended();
+    assert!(said.is_some(), "{ended:#?}");
+    assert_eq!(count(), "100");
+}

@@ -152,8 +152,9 @@ async fn health_is_told_under_full_load_and_to_the_end() {
     let server = Setup::new(directory.path()).with("LIMITS__MAX_REQUESTS", 1).start();
     create(&server.client().await, "docs").await;
     let (page, call) = (server.http_address(), InFlight::begin(&server).await);
-    let refused = server.fails(&["stats"]);
+    let refused = server.fails(&["count", "-c", "docs"]);
     assert!(refused.contains("limits.max_requests"), "{refused}");
+    server.run(&["stats"]);
     assert_eq!(health(page), (true, "ready\n".to_owned()));
     server.terminate();
     let stopping = "error: not ready: the server is shutting down\n".to_owned();

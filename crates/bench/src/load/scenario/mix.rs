@@ -9,14 +9,20 @@ use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use tokio::sync::watch;
 use vicinal_client::proto::{DescribeCollectionResponse, ReadOptions};
 use vicinal_client::{Code, Collection, Effort, Error, Filter, vector_type};
 use vicinal_files::{Role, VectorFile};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::vector_column;
+use vicinal_terminal::output;
 
 /// 2^64 over the golden ratio. Its multiples fill a range more evenly than random numbers.
 const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// How long the clean-up waits for writes whose time is over.
+const LATE_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The operations in the order of the file, and what they need.
 pub(super) struct Mix {
@@ -28,6 +34,8 @@ pub(super) struct Mix {
     queries: Option<Queries>,
     maker: Arc<Maker>,
     writes: Writes,
+    /// Each write whose time is over has a receiver, until its answer.
+    late_writes: watch::Sender<()>,
     seed: u64,
 }
 
@@ -76,6 +84,7 @@ impl Mix {
             None => (None, Maker::new(kind)),
         };
         let (mut random, maker) = (SmallRng::from_os_rng(), Arc::new(maker));
+        let timeout_ms = u32::try_from(scenario.timeout.as_millis()).unwrap_or(u32::MAX);
         let (mut entries, mut weights) = (Vec::new(), 0);
         for operation in scenario.mix.iter().filter(|operation| operation.weight() > 0) {
             weights += u64::from(operation.weight());
@@ -87,10 +96,11 @@ impl Mix {
             collection,
             entries,
             vector_column: name.to_owned(),
-            options: args.replicas.options(),
+            options: ReadOptions { timeout_ms, ..args.replicas.options() },
             queries,
             writes: Writes::new(described, name, &maker)?,
             maker,
+            late_writes: watch::Sender::new(()),
             seed: random.random(),
         })
     }
@@ -120,6 +130,7 @@ impl Mix {
 
     /// Deletes the rows that the run has added, also those whose writes had no answer.
     pub(super) async fn clean_up(&self, from: &Collection) -> Result<(), Failure> {
+        let unanswered = self.settle().await;
         let added = |entry: &Entry| {
             let sent = entry.sent.load(Ordering::Relaxed);
             match entry.action {
@@ -141,7 +152,13 @@ impl Mix {
                 })?;
             }
         }
-        Ok(())
+        if unanswered == 0 || ranges.is_empty() {
+            return Ok(());
+        }
+        let ids = Vec::from_iter(ranges.iter().map(IdRange::to_string)).join(" and ");
+        Err(Failure::new(format!(
+            "{unanswered} writes have no answer yet, and may still add rows with the ids {ids}"
+        )))
     }
 
     /// The entry that the request of this number takes.
@@ -151,8 +168,31 @@ impl Mix {
         self.entries.partition_point(|entry| u128::from(entry.weights) <= place)
     }
 
-    pub(super) async fn send(&self, entry: usize, number: u64) -> Result<(), Error> {
+    pub(super) async fn send(self: Arc<Self>, entry: usize, number: u64) -> Result<(), Error> {
         self.send_to(&self.collection, entry, number).await
+    }
+
+    /// Keeps waiting for a write whose time is over. The server may not have read it yet, and would
+    /// then apply it after the clean-up.
+    pub(super) fn follow(
+        &self,
+        entry: usize,
+        late: impl Future<Output = Result<(), Error>> + Send + 'static,
+    ) {
+        if !matches!(self.entries[entry].action, Action::Search { .. }) {
+            let open = self.late_writes.subscribe();
+            tokio::spawn(async move { drop((late.await, open)) });
+        }
+    }
+
+    /// Waits for the late writes. Says how many are still without an answer.
+    async fn settle(&self) -> usize {
+        let count = self.late_writes.receiver_count();
+        if count > 0 {
+            output::note(format_args!("waiting for the answers to {count} late writes"));
+        }
+        let _is_late = tokio::time::timeout(LATE_WAIT_MAX, self.late_writes.closed()).await;
+        self.late_writes.receiver_count()
     }
 
     async fn send_to(&self, to: &Collection, entry: usize, number: u64) -> Result<(), Error> {

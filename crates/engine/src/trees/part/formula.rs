@@ -1,9 +1,11 @@
 //! A stage that scores rows by a formula.
 
 use arrow_array::ArrayRef;
-use vicinal_filter::{ColumnRef, Columns, EvaluateError};
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_filter::{ColumnRef, Columns, EvaluateError, watched};
 use vicinal_segment::{Wanted, by_block, columns, fetch_scalars, source};
-use vicinal_types::{Column, Error, Result, ScalarType};
+use vicinal_types::{Cancel, Column, Error, Result, ScalarType};
 
 use super::Job;
 use crate::trees::forest::Formula;
@@ -11,6 +13,9 @@ use crate::trees::format::{self, Load, Reply, Row, Work};
 
 /// The values of the rows are copied for the formula, about so many bytes at a time.
 const RUN_BYTES: usize = 1 << 20;
+
+/// How long a formula may go on after the deadline of a search that takes a partial answer.
+const OVERTIME: Duration = Duration::from_millis(50);
 
 impl Job<'_> {
     /// Scores the task's rows that pass the stage's filter.
@@ -24,6 +29,8 @@ impl Job<'_> {
         let wanted = Wanted::new(schema, &Vec::from_iter(read.iter().map(|of| of.0.name.clone())))?;
         let (rows, mut reply) = (self.passing_rows()?, Reply::default());
         let mut rest = &rows[..];
+        let until =
+            if forest.common.partial_ok { self.overtime() } else { self.part.cancel.clone() };
         while !rest.is_empty() {
             if !forest.common.partial_ok {
                 self.part.cancel.check()?;
@@ -58,10 +65,21 @@ impl Job<'_> {
                     .insert(ColumnRef::Id, columns::interleave(&ids, &places))
                     .map_err(unanswered)?;
             }
-            let results = checked.evaluate(&values, &scores).map_err(unanswered)?;
+            let results = watched(&until, || checked.evaluate(&values, &scores));
+            let results = results?.map_err(unanswered)?;
             reply.rows.extend(run.iter().zip(results).map(|((_, at), score)| self.row(*at, score)));
         }
         Ok(reply)
+    }
+
+    /// A partial answer still needs its scores when the deadline has passed.
+    fn overtime(&self) -> Cancel {
+        let clock = &self.part.resources.clock;
+        let end = self.part.cancel.deadline().map(|end| end.max(clock.now()) + OVERTIME);
+        end.map_or_else(
+            || self.part.cancel.clone(),
+            |end| Cancel::new(Arc::clone(clock), Some(end)),
+        )
     }
 }
 

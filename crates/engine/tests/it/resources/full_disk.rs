@@ -8,34 +8,26 @@ use vicinal_engine::{Compaction, Engine, EngineOptions};
 use vicinal_storage::SimDisk;
 use vicinal_types::{Cancel, Clock as _, ErrorKind, Metric, SystemClock};
 
-#[test]
-fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
+/// Fills a disk, deletes some quarters of the rows, and waits until writes are taken again.
+fn check_room_comes_back(reserve: u64, capacity: u64, is_deleted: fn(i64, i64) -> bool) {
     const BATCH: i64 = 1_000;
     let disk = SimDisk::new(2);
+    disk.set_capacity(Some(capacity));
     let engine = Engine::open(EngineOptions {
-        // With rows this small, deletes take a large share of the space.
-        disk_reserve_bytes: 5_000_000,
+        disk_reserve_bytes: reserve,
         compaction: Compaction::Automatic,
-        log_file_bytes: 500_000,
         log_waits_for_room: true,
         ..options(Arc::new(disk.clone()))
     });
     let engine = engine.expect("an empty disk");
     engine.create_collection("", spec(Metric::L2), None).expect("a right declaration");
-    disk.set_capacity(Some(16_000_000));
-    let end = SystemClock.now() + Duration::from_secs(600);
-    let mut next = 0;
-    let mut refusals = 0;
+    let end = SystemClock.now() + Duration::from_secs(120);
+    let (mut next, mut refusals) = (0, 0);
     // The first refused writes succeed once the log has freed space.
     while refusals < 100 {
         assert!(SystemClock.now() < end, "the disk is never full: {next} rows");
         match insert(&engine, &range(next..next + BATCH), 0) {
-            Ok(_) => {
-                (next, refusals) = (next + BATCH, 0);
-                // The background work must keep up. Deletes are never refused, so they can take
-                // the room of rows that are still in memory.
-                std::thread::park_timeout(Duration::from_millis(25));
-            }
+            Ok(_) => (next, refusals) = (next + BATCH, 0),
             Err(error) => {
                 assert_eq!(error.kind(), ErrorKind::Exhausted, "{error}");
                 refusals += 1;
@@ -44,18 +36,30 @@ fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
         }
     }
     assert_eq!(engine.failure(), None);
-    for first in (0..next / 4 * 3).step_by(1_000) {
-        delete(&engine, &range(first..first + 1_000)).expect("deletes go on");
+    let ids = Vec::from_iter((0..next).filter(|id| is_deleted(*id, next)));
+    for ids in ids.chunks(1_000) {
+        delete(&engine, ids).expect("deletes go on");
     }
-    let refused = loop {
-        match insert(&engine, &range(next..next + BATCH), 0) {
-            Ok(_) => break None,
-            Err(error) if SystemClock.now() > end => break Some(error.to_string()),
-            Err(_) => std::thread::park_timeout(Duration::from_millis(20)),
+    // One batch may fit what the log has freed. A fifth of the rows needs the room of a merge.
+    for first in (next..next + next / 5).step_by(1_000) {
+        while let Err(error) = insert(&engine, &range(first..first + BATCH), 0) {
+            assert!(SystemClock.now() < end, "at row {first} of {next}: {error}");
+            std::thread::park_timeout(Duration::from_millis(20));
         }
-    };
-    assert_eq!(refused, None, "the deleted rows have given their room back");
+    }
     engine.close();
+}
+
+#[test]
+fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
+    check_room_comes_back(5_000_000, 16_000_000, |id, rows| id < rows / 4 * 3);
+}
+
+#[test]
+fn deleting_every_other_row_makes_room_at_any_reserve() {
+    for reserve in [20_000, 1_000_000] {
+        check_room_comes_back(reserve, 6_000_000, |id, _| id % 2 == 0);
+    }
 }
 
 #[test]

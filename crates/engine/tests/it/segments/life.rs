@@ -1,8 +1,11 @@
 //! Rows through their whole life: growing, sealed, replaced, deleted, reopened.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{contents, delete, engine, flush, insert, nearest, open, range, upsert};
+use crate::fixture::{
+    NAME, contents, delete, engine, flush, insert, nearest, open, range, spec, upsert,
+};
 use vicinal_engine::SegmentState;
+use vicinal_types::Metric;
 
 #[test]
 fn a_row_is_found_as_soon_as_it_is_acknowledged() {
@@ -186,5 +189,23 @@ fn a_long_log_seals_the_segment_that_keeps_it() {
     }
     assert!(log_bytes() <= 128 * 1024, "the log still has {} bytes", log_bytes());
     assert_eq!(contents(&engine).len(), 200);
+    engine.close();
+}
+
+#[test]
+fn rows_that_are_replaced_again_and_again_do_not_pile_up_in_memory() {
+    let disk = vicinal_storage::SimDisk::new(1);
+    let (engine, mut spec) = (open(&disk).expect("an empty disk"), spec(Metric::L2));
+    spec.segments.max_rows = 10_000_000;
+    engine.create_collection("", spec, None).expect("a right declaration");
+    // That is 16 MB or more of commands.
+    for form in 0..130 {
+        upsert(&engine, &range(0..2_000), form).expect("an upsert");
+    }
+    let segments = engine.describe("", NAME).expect("it is there").segments;
+    let growing = segments.iter().filter(|of| of.state == SegmentState::Growing);
+    let rows: u64 = growing.map(|of| of.rows).sum();
+    assert!(rows < 140_000, "{rows} rows grow");
+    assert_eq!(contents(&engine), Vec::from_iter((0..2_000).map(|id| (id, 129))));
     engine.close();
 }

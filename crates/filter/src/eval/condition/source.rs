@@ -10,6 +10,7 @@ use crate::plan::function::Function;
 use crate::plan::operand::{Arithmetic, ColumnRef, Computed, Kind, Operand, int_inside};
 use crate::time::TimeUnit;
 use crate::value::Value;
+use crate::watch;
 use arrow_array::Array;
 use arrow_buffer::NullBuffer;
 use std::borrow::Cow;
@@ -141,6 +142,21 @@ impl<'a> Source<'a> {
     where
         'a: 'r,
     {
+        if !watch::spend(0) {
+            return Found::Null;
+        }
+        let found = self.unwatched(at, items);
+        if let Found::Text(text) = &found {
+            watch::spend(text.len());
+        }
+        found
+    }
+
+    #[inline]
+    fn unwatched<'r>(&self, at: At<'r>, items: Items) -> Found<'r>
+    where
+        'a: 'r,
+    {
         let row = at.row;
         match self {
             Self::Constant(value) => Found::of(value),
@@ -177,13 +193,16 @@ impl<'a> Source<'a> {
                 let start = operand.cell(at).int().and_then(|micros| unit.truncate(micros));
                 start.map_or(Found::Null, Found::Int)
             }
-            Self::Json(texts, _, path) => path.find(texts.text(row), items),
+            Self::Json(texts, _, path) => find(path, texts.text(row), items),
             Self::Computed(kind, computation) => kind.widen(computation.read(at, items)),
         }
     }
 
     /// Appends a block's integers, and clears `valid` for rows without a value.
     pub(in crate::eval) fn ints(&self, block: Block, out: &mut Vec<i64>, valid: &mut Bits) {
+        if !watch::spend(block.len) {
+            return out.resize(block.len, 0);
+        }
         match self {
             Self::Constant(value) => {
                 out.resize(block.len, int_inside(value).unwrap_or_default());
@@ -227,6 +246,9 @@ impl<'a> Source<'a> {
 
     /// Appends a block's floats, and clears `valid` for rows without a value.
     pub(in crate::eval) fn floats(&self, block: Block, out: &mut Vec<f64>, valid: &mut Bits) {
+        if !watch::spend(block.len) {
+            return out.resize(block.len, 0.0);
+        }
         match self {
             Self::Constant(Value::Float(value)) | Self::Repeated(Found::Float(value), _) => {
                 out.resize(block.len, *value);
@@ -304,10 +326,14 @@ impl<'a> Computation<'a> {
             }
             (Self::Item, Some(Found::Text(text))) => Found::Text(Cow::Borrowed(text)),
             (Self::Item, Some(item)) => item.clone(),
-            (Self::InItem(path), Some(Found::Text(json))) => path.find(json, items),
+            (Self::InItem(path), Some(Found::Text(json))) => find(path, json, items),
             (Self::Item | Self::InItem(_), _) => Found::Null,
         }
     }
+}
+
+fn find<'r>(path: &Path, json: &'r str, items: Items) -> Found<'r> {
+    if watch::spend(json.len()) { path.find(json, items) } else { Found::Null }
 }
 
 /// Stores a result, or clears the row's bit in `valid` if there is none.

@@ -23,6 +23,8 @@ pub struct Tally {
     pub rpcs: Vec<RpcWindow>,
     /// What the doctor reads.
     pub workload: Workload,
+    /// Requests that were refused because of the load.
+    pub shed: u64,
     /// Queries of searches.
     pub queries: u64,
     /// Rows that were inserted, changed or deleted.
@@ -37,6 +39,7 @@ impl Tally {
     pub(super) fn add(&mut self, more: &Self) {
         more.rpcs.iter().for_each(|rpc| add_rpc(&mut self.rpcs, rpc));
         self.workload.add(&more.workload);
+        self.shed += more.shed;
         self.queries += more.queries;
         self.rows_written += more.rows_written;
         self.predicted_nanos += more.predicted_nanos;
@@ -45,6 +48,7 @@ impl Tally {
 
     pub(super) fn note(&mut self, record: &Record, facts: &Facts, notes: &Notes, is_slow: bool) {
         self.note_search(record, facts, notes);
+        self.shed += u64::from(facts.is_shed);
         if record.forwarded.is_some() {
             return;
         }
@@ -54,7 +58,12 @@ impl Tally {
             at
         });
         let rpc = &mut self.rpcs[at];
-        note_latency(rpc, micros(record.journal.total()));
+        // Refusals are quick, and would hide the wait of those who are answered.
+        if facts.is_shed {
+            rpc.requests += 1;
+        } else {
+            note_latency(rpc, micros(record.journal.total()));
+        }
         rpc.errors += u64::from(facts.code != Some(Code::Ok));
         rpc.slow += u64::from(is_slow);
         rpc.items += facts.items();

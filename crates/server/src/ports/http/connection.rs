@@ -4,6 +4,7 @@
 //! their places with gRPC, so no crowd of clients keeps a probe out.
 
 use super::{HttpPort, Life, text};
+use crate::ports::STRANGER_WAIT;
 use ::http::{HeaderValue, Request, StatusCode, header};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -162,11 +163,27 @@ impl Conversation<'_> {
         let mut life = self.port.life.clone();
         let stopping =
             async { drop(life.wait_for(|life| matches!(life, Life::Stopping(_))).await) };
+        let unwanted = async { while !self.is_unwanted().await {} };
+        let stopping = async {
+            tokio::select! {
+                () = stopping => {}
+                () = unwanted => {}
+            }
+        };
         match self.old_at {
             // A busy client hears it in an answer first, so none of its requests meets the end.
             Some(old_at) => drop(tokio::time::timeout_at(old_at + SHORT_WAIT, stopping).await),
             None => stopping.await,
         }
+    }
+
+    /// Waits, and says whether the connection still has no caller. Pages and refusals need none.
+    async fn is_unwanted(&self) -> bool {
+        if !self.remote.is_stranger() {
+            return std::future::pending().await;
+        }
+        tokio::time::sleep(STRANGER_WAIT).await;
+        self.remote.is_stranger() && self.port.connections.is_crowded()
     }
 
     async fn answer(&self, request: Request<Incoming>) -> Response {
@@ -186,6 +203,9 @@ impl Conversation<'_> {
         };
         self.note(Use::Probed);
         self.seat.lock().has_refused = !response.status().is_success();
+        // Only valid credentials earn the long wait between requests.
+        let ends =
+            ends || self.remote.is_stranger() && response.status() == StatusCode::UNAUTHORIZED;
         if ends || self.old_at.is_some_and(|old_at| Instant::now() > old_at) {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
         }

@@ -110,9 +110,10 @@ async fn deep_and_huge_bodies_are_refused() {
         );
         web.send(search, &tree).await.fails(400, "");
     }
-    web.send(search, format!(r#"{{"vector": {}}}"#, nested("[", "]", 1 << 20)))
-        .await
-        .fails(400, "vector: item 0");
+    for (depth, cause) in [(1 << 17, "vector: item 0"), (1 << 20, "objects and lists")] {
+        let body = format!(r#"{{"vector": {}}}"#, nested("[", "]", depth));
+        web.send(search, body).await.fails(400, cause);
+    }
     let rows = format!(r#"{{"rows": [{}{{}}]}}"#, "{},".repeat(65_536));
     web.send("POST /v1/collections/docs/insert", rows).await.fails(400, "65536");
     let ids = format!(r#"{{"ids": {{"ints": {{"values": [{}1]}}}}}}"#, "1,".repeat(5 << 20));

@@ -23,7 +23,7 @@ use vicinal_types::limits::{COLUMN_BYTES_MAX, SHORT_STRING_BYTES_MAX, UPDATED_BY
 use vicinal_types::{ErrorKind, Ids, Schema, Version};
 
 /// A command, decoded before the state is locked.
-enum Write {
+pub(super) enum Write {
     Rows { kind: Kind, chunk: Box<Chunk>, nulls: NullVectors, guard: Guard },
     Delete { ids: Ids, guard: Guard },
     DeleteWhere(Box<CompiledFilter>),
@@ -165,7 +165,7 @@ impl Shard {
         }
     }
 
-    fn decode_write(
+    pub(super) fn decode_write(
         &self,
         envelope: &Envelope,
         parts: &[Part],

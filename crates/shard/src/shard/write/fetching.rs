@@ -30,7 +30,7 @@ impl Shard {
 
     /// Fetches the far values that an update would copy now, so that the caches have them when it
     /// is applied. `then` hears how that ended, at once if the shard has no far segment.
-    pub fn prefetch(self: &Arc<Self>, update: Bytes, then: Reply<()>) {
+    pub(super) fn prefetch(self: &Arc<Self>, update: Bytes, then: Reply<()>) {
         let background = self.base.background.upgrade().filter(|_| self.view().has_far());
         let Some(background) = background else { return then(Ok(())) };
         let (this, then) = (Arc::clone(self), transfers::Reply::new(then));

@@ -12,6 +12,10 @@ use vicinal_segment::{
 use vicinal_storage::LogPosition;
 use vicinal_types::{ColumnId, Schema, SegmentId, SegmentLimits, ShardId, SlotRange, Version};
 
+/// From this size on, growing segments are sealed once most of their rows are replaced or deleted.
+/// Only that frees their memory.
+const MOSTLY_DEAD_BYTES_MIN: u64 = 8 << 20;
+
 /// The state built by all applied writes.
 #[derive(Debug)]
 pub(crate) struct State {
@@ -195,14 +199,16 @@ impl State {
         self.still_growing().last().expect("there is always a growing segment").view.id
     }
 
-    /// Whether the growing segments together have reached a limit.
+    /// Whether the growing segments together have reached a limit, or hold mostly replaced rows.
     pub(crate) fn is_full(&self, limits: SegmentLimits) -> bool {
-        let (mut rows, mut bytes) = (0, 0);
+        let (mut rows, mut dead, mut bytes) = (0, 0, 0);
         for growing in self.still_growing() {
             rows += u64::from(growing.view.row_count);
+            dead += u64::from(growing.view.deleted_count);
             bytes += growing.command_bytes + growing.copied_bytes;
         }
-        rows >= limits.max_rows || bytes >= limits.max_bytes
+        let is_mostly_dead = 2 * dead > rows && bytes >= MOSTLY_DEAD_BYTES_MIN;
+        rows >= limits.max_rows || bytes >= limits.max_bytes || is_mostly_dead
     }
 
     /// The sealed segments that have a digest.

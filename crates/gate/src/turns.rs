@@ -1,0 +1,188 @@
+//! The queue for requests that come while the runtime's threads are behind.
+//!
+//! A request that is not read yet has no deadline, and nothing can refuse it. So under load reading
+//! comes first. Requests that were read wait here, where their wait is known, and only a few are let
+//! through between two rounds of reading. Health and an admin's calls never wait here.
+//!
+//! A *scout* is a task that only goes to the end of the runtime's queue. While it is late, the threads
+//! are behind. It then stays, and lets the waiting requests through.
+
+use parking_lot::Mutex;
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+use vicinal_engine::{Ahead, Pace};
+use vicinal_types::Result;
+
+/// The threads are behind if a scout takes longer. It is also the pause between two scouts.
+const LAG_MAX: Duration = Duration::from_millis(10);
+
+/// Requests for each thread between two rounds of reading. Each runs for at most a millisecond.
+const TURNS_PER_THREAD: usize = 4;
+
+pub(crate) struct Turns {
+    /// The time that a request without a deadline is taken to have.
+    time_max: Duration,
+    /// Guards the scout and the waiting requests. Rank: a leaf.
+    state: Mutex<State>,
+}
+
+struct State {
+    scout: Scout,
+    /// The waiting requests of each caller and database, the oldest first. None is empty.
+    lanes: HashMap<u64, VecDeque<Waiting>>,
+    /// The order in which the lanes get their next turn.
+    order: VecDeque<u64>,
+    /// None while nothing waits.
+    pace: Option<Pace>,
+    count: usize,
+}
+
+#[derive(Clone, Copy)]
+enum Scout {
+    Sent(Instant),
+    Back(Instant),
+}
+
+struct Waiting {
+    since: Instant,
+    turn: oneshot::Sender<()>,
+}
+
+impl Turns {
+    /// Requests without a deadline wait for about `wait_max` at most.
+    pub(crate) fn new(wait_max: Duration) -> Self {
+        let state = State {
+            scout: Scout::Back(Instant::now()),
+            lanes: HashMap::new(),
+            order: VecDeque::new(),
+            pace: None,
+            count: 0,
+        };
+        Self { time_max: Pace::time_for(wait_max), state: Mutex::new(state) }
+    }
+
+    /// Returns what the request must wait for, if the threads are behind.
+    ///
+    /// # Errors
+    /// `Exhausted` if it would wait for too much of its time.
+    pub(crate) fn enter(
+        self: &Arc<Self>,
+        lane: impl FnOnce() -> u64,
+        time_left: impl FnOnce() -> Duration,
+    ) -> Result<Option<oneshot::Receiver<()>>> {
+        let now = Instant::now();
+        let mut state = self.state.lock();
+        match state.scout {
+            Scout::Sent(at) if state.count > 0 || now > at + LAG_MAX => {
+                state.queue(lane(), time_left().min(self.time_max), now).map(Some)
+            }
+            Scout::Back(at) if now >= at + LAG_MAX => {
+                state.scout = Scout::Sent(now);
+                drop(state);
+                tokio::spawn(Arc::clone(self).scout());
+                Ok(None)
+            }
+            Scout::Sent(_) | Scout::Back(_) => Ok(None),
+        }
+    }
+
+    async fn scout(self: Arc<Self>) {
+        let turns = TURNS_PER_THREAD * tokio::runtime::Handle::current().metrics().num_workers();
+        loop {
+            // The runtime runs its other tasks and asks the sockets before it comes back.
+            tokio::task::yield_now().await;
+            let (mut state, now) = (self.state.lock(), Instant::now());
+            if state.count == 0 {
+                (state.scout, state.pace) = (Scout::Back(now), None);
+                return;
+            }
+            let next = Vec::from_iter(std::iter::from_fn(|| state.next()).take(turns));
+            state.pace.iter_mut().for_each(|pace| pace.note(next.len() as u64, now.into_std()));
+            drop(state);
+            // A caller may have left just now.
+            next.into_iter().for_each(|turn| _ = turn.send(()));
+        }
+    }
+}
+
+impl State {
+    fn queue(
+        &mut self,
+        lane: u64,
+        time_left: Duration,
+        now: Instant,
+    ) -> Result<oneshot::Receiver<()>> {
+        let pace = self.pace.get_or_insert_with(|| Pace::new(now.into_std()));
+        if let Some(own) = self.lanes.get(&lane) {
+            // Each of the lane's turns comes after one of every other lane.
+            let work = (own.len() * self.lanes.len()).min(self.count) as u64;
+            pace.admit(Ahead { work, since: own[0].since.into_std() }, time_left, now.into_std())?;
+        } else {
+            self.order.push_back(lane);
+        }
+        let (turn, waiting) = oneshot::channel();
+        self.lanes.entry(lane).or_default().push_back(Waiting { since: now, turn });
+        self.count += 1;
+        Ok(waiting)
+    }
+
+    /// Takes the next request whose caller still waits.
+    fn next(&mut self) -> Option<oneshot::Sender<()>> {
+        loop {
+            let lane = self.order.pop_front()?;
+            let own = self.lanes.get_mut(&lane)?;
+            let Waiting { turn, .. } = own.pop_front()?;
+            self.count -= 1;
+            if own.is_empty() {
+                self.lanes.remove(&lane);
+            } else {
+                self.order.push_back(lane);
+            }
+            if !turn.is_closed() {
+                return Some(turn);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_types::ErrorKind;
+
+    /// The runtime has one thread, so a scout stays out until the test waits.
+    fn behind() -> Arc<Turns> {
+        let turns = Arc::new(Turns::new(Duration::from_secs(2)));
+        let is_let_through = || turns.enter(|| 0, || Duration::MAX).expect("room").is_none();
+        while is_let_through() {}
+        turns
+    }
+
+    #[tokio::test]
+    async fn callers_take_turns_however_much_one_of_them_has_sent() {
+        let turns = behind();
+        let enter = |lane| turns.enter(|| lane, || Duration::MAX).expect("room").expect("behind");
+        let mut many = Vec::from_iter((0..100).map(|_| enter(1)));
+        enter(2).await.expect("a turn");
+        let served = many.iter_mut().filter_map(|turn| turn.try_recv().ok()).count();
+        assert!(served < 2 * TURNS_PER_THREAD, "{served} came first");
+        many.pop().expect("the last").await.expect("a turn");
+        while turns.state.lock().pace.is_some() {
+            tokio::task::yield_now().await;
+        }
+        assert!(turns.enter(|| 1, || Duration::MAX).expect("room").is_none(), "it is calm again");
+    }
+
+    #[tokio::test]
+    async fn only_the_caller_whose_requests_are_late_is_refused() {
+        let (turns, time) = (behind(), Duration::from_millis(20));
+        let refusal = std::iter::repeat_with(|| turns.enter(|| 1, || time)).find_map(Result::err);
+        let refusal = refusal.expect("the loop ends with it");
+        assert_eq!(refusal.kind(), ErrorKind::Exhausted);
+        assert!(refusal.retry_hint().is_some(), "{refusal}");
+        assert!(turns.enter(|| 2, || time).is_ok());
+    }
+}

@@ -1,0 +1,104 @@
+//! What one request may cost a real server: its memory, its CPU time, and the wait of others.
+
+mod grown_json;
+mod grown_protobuf;
+mod hunt;
+mod patterns;
+mod strangers;
+
+use crate::process::{Server, Setup, Starting};
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use serde_json::{Value, json};
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::time::Duration;
+use tempfile::TempDir;
+
+/// What `ulimit -d` allows the server.
+const DATA_BYTES: u64 = 768 << 20;
+
+/// A server with little memory and the collection `c`.
+struct Small {
+    server: Server,
+    setup: Setup,
+    _folder: TempDir,
+}
+
+impl Small {
+    fn start() -> Self {
+        let folder = TempDir::new().expect("a folder");
+        let setup = Setup::new(folder.path()).with("MEMORY__LIMIT_BYTES", 512 << 20);
+        let setup = setup.with("MCP__ENABLED", true).with("MCP__WRITES", true);
+        let server = Starting::new(setup.command()).up().expect("it starts");
+        let pid = Pid::from_raw(server.id().cast_signed());
+        let limit = Rlimit { current: Some(DATA_BYTES), maximum: Some(DATA_BYTES) };
+        prlimit(pid, Resource::Data, limit).expect("a process of ours");
+        let small = Self { server, setup, _folder: folder };
+        small.declare();
+        small
+    }
+
+    /// Makes the collection, unless it is there.
+    fn declare(&self) {
+        if self.send("GET", "/v1/collections/c", b"").0 == 200 {
+            return;
+        }
+        let declaration = json!({
+            "vectors": [{"name": "vector", "dimension": 2, "metric": "l2"}],
+            "columns": [{"name": "t", "type": "string"}, {"name": "j", "type": "json", "nullable": true}],
+            "texts": [{"name": "text", "columns": ["t"]}],
+        });
+        let (status, answer) =
+            self.send("PUT", "/v1/collections/c", declaration.to_string().as_bytes());
+        assert_eq!(status / 100, 2, "{answer}");
+        let rows = json!({"rows": [{"id": 1, "vector": [1, 0], "t": "a b", "j": {"a": [1]}}]});
+        assert_eq!(self.post("upsert", &rows).0, 200);
+    }
+
+    /// Asks a short path of the collection.
+    fn post(&self, verb: &str, body: &Value) -> (u16, String) {
+        self.send("POST", &format!("/v1/collections/c/{verb}"), body.to_string().as_bytes())
+    }
+
+    /// The status is 0 if the connection ends without an answer.
+    fn send(&self, method: &str, path: &str, body: &[u8]) -> (u16, String) {
+        let head = format!(
+            "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nAccept: application/json, text/event-stream\r\nConnect-Timeout-Ms: 60000\r\nContent-Length: {}\r\n\r\n",
+            body.len()
+        );
+        let mut answer = Vec::new();
+        let _is_whole = TcpStream::connect(self.server.http_address()).and_then(|mut stream| {
+            stream.write_all(head.as_bytes()).and_then(|()| stream.write_all(body))?;
+            stream.read_to_end(&mut answer)
+        });
+        let answer = String::from_utf8_lossy(&answer);
+        let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
+        (status.unwrap_or(0), answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
+    }
+
+    fn figures(&self, file: &str) -> String {
+        std::fs::read_to_string(format!("/proc/{}/{file}", self.server.id())).unwrap_or_default()
+    }
+
+    /// The CPU time of the server so far.
+    fn cpu_time(&self) -> Duration {
+        let stat = self.figures("stat");
+        let times = stat.rsplit(')').next().unwrap_or_default().split(' ').skip(12).take(2);
+        Duration::from_millis(10 * times.filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>())
+    }
+
+    fn peak_bytes(&self) -> u64 {
+        let status = self.figures("status");
+        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
+        1_024 * line.and_then(|kb| kb.trim().parse::<u64>().ok()).expect("the server lives")
+    }
+
+    /// The rise of the server's memory at its peak, and its CPU time, during some work.
+    fn cost<T>(&self, work: impl FnOnce() -> T) -> (T, u64, Duration) {
+        // This sets the peak to what the process has now.
+        crate::process::write_file(format!("/proc/{}/clear_refs", self.server.id()).as_ref(), "5");
+        let (bytes, time) = (self.peak_bytes(), self.cpu_time());
+        let outcome = work();
+        (outcome, self.peak_bytes().saturating_sub(bytes), self.cpu_time().saturating_sub(time))
+    }
+}

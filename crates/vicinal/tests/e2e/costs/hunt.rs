@@ -1,0 +1,120 @@
+//! Grows each list, text and nesting of each request, and holds the server's memory and time against
+//! the request's size. The requests come from the schemas, so a new field is covered by itself.
+//!
+//! `make test` takes a sample, and `make hunt` all of them.
+
+use super::grown_protobuf::{self, Grown};
+use super::{Small, grown_json};
+use serde_json::Value;
+use std::io::Write as _;
+use std::time::Duration;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::{Code, Request};
+use vicinal_milvus::Undecoded;
+
+/// `make test` sends one in so many requests, of so many bytes.
+const SAMPLE_EVERY: usize = 41;
+const USUAL_BYTES: usize = 192 << 10;
+
+/// A request may raise the server's memory by a base and by a multiple of its size, up to a ceiling.
+const BASE_BYTES: u64 = 48 << 20;
+const BYTES_PER_BYTE: u64 = 400;
+const CEILING_BYTES: u64 = 512 << 20;
+
+/// The same for its CPU time. They allow for a server that is not optimised.
+const BASE_TIME: Duration = Duration::from_millis(1_500);
+const TIME_PER_BYTE: Duration = Duration::from_micros(10);
+
+fn setting(name: &str, usual: usize) -> usize {
+    std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(usual)
+}
+
+/// Sends a sample of the requests. `send` fails if the answer tells of a fault in the server.
+fn hunt(small: &Small, all: &[Grown], send: impl Fn(&str, Vec<u8>) -> Result<(), String>) {
+    let every = setting("VICINAL_HUNT_EVERY", SAMPLE_EVERY).max(1);
+    let size = setting("VICINAL_HUNT_BYTES", USUAL_BYTES);
+    let (mut findings, mut most) = (Vec::new(), (0, String::new()));
+    let say = |line: &str| writeln!(std::io::stderr(), "{line}").expect("somebody reads it");
+    for Grown { path, name, make } in
+        all.iter().skip(setting("PROPTEST_RNG_SEED", 0) % every).step_by(every)
+    {
+        small.declare();
+        let request = make(size);
+        let len = u32::try_from(request.len()).expect("a message");
+        let (outcome, bytes, time) = small.cost(|| {
+            let outcome = send(path, request);
+            assert_eq!(small.send("GET", "/healthz", b"").0, 200, "{path} {name} ended the server");
+            outcome
+        });
+        let bytes_max = (BASE_BYTES + BYTES_PER_BYTE * u64::from(len)).min(CEILING_BYTES);
+        let line = format!("{path} {name}: {len} bytes took {bytes} bytes and {time:?}");
+        if bytes > bytes_max || time > BASE_TIME + TIME_PER_BYTE * len || outcome.is_err() {
+            findings.push(format!("{line} {:.200}", outcome.err().unwrap_or_default()));
+            findings.last().inspect(|finding| say(finding));
+        }
+        most = most.max((bytes, line));
+    }
+    say(&format!("one in {every} of {} requests; the most memory: {}", all.len(), most.1));
+    assert_eq!(findings, [""; 0]);
+}
+
+fn hunt_grpc(descriptors: &[u8]) {
+    let (small, all) = (Small::start(), grown_protobuf::requests(descriptors));
+    assert!(all.len() > 500, "{} requests", all.len());
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let channel = runtime.block_on(async { small.server.channel() });
+    hunt(&small, &all, |path, message| {
+        runtime.block_on(async {
+            let mut grpc =
+                tonic::client::Grpc::new(channel.clone()).max_decoding_message_size(usize::MAX);
+            grpc.ready().await.map_err(|error| error.to_string())?;
+            let path = PathAndQuery::try_from(path).expect("a path");
+            match grpc.unary(Request::new(message), path, Undecoded).await {
+                Err(status)
+                    if status.code() == Code::Internal && !status.message().contains("decode") =>
+                {
+                    Err(status.to_string())
+                }
+                Ok(_) | Err(_) => Ok(()),
+            }
+        })
+    });
+}
+
+fn hunt_http(small: &Small, all: &[Grown]) {
+    assert!(all.len() > 100, "{} requests", all.len());
+    hunt(small, all, |path, body| {
+        let (method, path) = path.split_once(' ').expect("a method and a path");
+        match small.send(method, path, &body) {
+            (500, answer) => Err(answer),
+            _ => Ok(()),
+        }
+    });
+}
+
+fn json_of((status, text): (u16, String)) -> Value {
+    serde_json::from_str(&text).unwrap_or_else(|error| panic!("{status} {text:.200}: {error}"))
+}
+
+#[test]
+fn no_grown_request_of_grpc_costs_too_much() {
+    hunt_grpc(vicinal_api::DESCRIPTORS);
+}
+
+#[test]
+fn no_grown_request_of_milvus_costs_too_much() {
+    hunt_grpc(vicinal_milvus::proto::DESCRIPTORS);
+}
+
+#[test]
+fn no_grown_request_of_http_costs_too_much() {
+    let small = Small::start();
+    hunt_http(&small, &grown_json::requests(&json_of(small.send("GET", "/openapi.json", b""))));
+}
+
+#[test]
+fn no_grown_call_of_a_tool_costs_too_much() {
+    let (small, list) = (Small::start(), br#"{"jsonrpc":"2.0","id":1,"method":"tools/list"}"#);
+    hunt_http(&small, &grown_json::tool_calls(&json_of(small.send("POST", "/mcp", list))));
+}
