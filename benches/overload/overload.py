@@ -25,7 +25,8 @@ OPERATIONS = {
     "costly": "search: {k: 10}",
     "writes": "replace: {rows: 100, ids: 5000}",
 }
-PERIOD_US = 100_000
+# The usual period of 100 ms would freeze the server for much of a deadline.
+PERIOD_US = 10_000
 
 
 @dataclass(frozen=True)
@@ -45,11 +46,13 @@ def quota(cores: float) -> Iterator[tuple[list[str], Callable[[], object]]]:
     lines = Path("/proc/self/cgroup").read_text().splitlines()
     own = [line.split(":")[2] for line in lines if "cpu" in line.split(":")[1].split(",")]
     if not own:
-        yield ["systemd-run", "--scope", "-q", "-p", f"CPUQuota={100 * cores:.0f}%"], lambda: None
+        shares = ["-p", f"CPUQuota={100 * cores:.0f}%", "-p", f"CPUQuotaPeriodSec={PERIOD_US}us"]
+        yield ["systemd-run", "--scope", "-q", *shares], lambda: None
         return
     group = Path(f"/sys/fs/cgroup/cpu{own[0]}/vicinal-{os.getpid()}")
     group.mkdir()
     try:
+        (group / "cpu.cfs_period_us").write_text(str(PERIOD_US))
         words = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(group)]
         yield words, lambda: (group / "cpu.cfs_quota_us").write_text(f"{cores * PERIOD_US:.0f}")
     finally:

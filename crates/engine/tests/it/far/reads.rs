@@ -26,7 +26,8 @@ const METRICS: [Metric; 3] = [Metric::L2, Metric::Cosine, Metric::InnerProduct];
 /// [`mixed`] for the tests that only read, and do not look at the caches.
 fn shared(metric: Metric) -> &'static Twins {
     static BUILT: [OnceLock<Twins>; 3] = [const { OnceLock::new() }; 3];
-    BUILT[METRICS.iter().position(|of| *of == metric).unwrap()].get_or_init(|| mixed(metric))
+    let at = METRICS.iter().position(|of| *of == metric).expect("one of them");
+    BUILT[at].get_or_init(|| mixed(metric))
 }
 
 #[test]
