@@ -23,7 +23,7 @@ ROWS = {"cheap": 8_000, "costly": 60_000, "writes": 8_000}
 OPERATIONS = {
     "cheap": "search: {k: 10}",
     "costly": "search: {k: 10}",
-    "writes": "replace: {rows: 100, ids: 5000}",
+    "writes": "replace: {rows: 20, ids: 5000}",
 }
 # The usual period of 100 ms would freeze the server for much of a deadline.
 PERIOD_US = 10_000

@@ -35,6 +35,8 @@ pub struct Permit {
     nanos: u64,
     /// The search's start in virtual time.
     begins: u64,
+    /// The predicted time with which it waited, and its deadline, once it runs.
+    running: Option<(u64, Option<Instant>)>,
 }
 
 /// Too much work is already waiting or running.
@@ -112,11 +114,13 @@ struct State {
     next: u64,
     nanos: u64,
     refused: u64,
+    /// Searches that have left the queues and still hold their permit.
+    running: usize,
     /// When the last of all searches ends, in virtual time.
     latest: u64,
     /// The tenant count at which idle tenants are removed.
     tenants_max: usize,
-    /// How fast predicted time leaves the queues. None while nothing waits.
+    /// How fast predicted time is turned into answers. None before the first search.
     pace: Option<Pace>,
 }
 
@@ -162,13 +166,13 @@ impl Admission {
     /// [`TooLate`] with the predicted wait.
     pub fn check_wait(&self, tenant: &str, cancel: &Cancel) -> Result<(), TooLate> {
         let mut state = self.inner.state.lock();
-        let Some(pace) = state.pace.filter(|_| cancel.deadline().is_some()) else { return Ok(()) };
         // Every other tenant gets as much of the threads as this one, while it has searches.
         let own = state.tenants.get(tenant).map_or(0, |account| account.waiting_nanos);
-        let work = state.tenants.values().map(|account| account.waiting_nanos.min(own)).sum();
-        if work == 0 {
+        if own == 0 {
             return Ok(());
         }
+        let work = state.tenants.values().map(|account| account.waiting_nanos.min(own)).sum();
+        let Some(pace) = &mut state.pace else { return Ok(()) };
         let ahead = Ahead { work, since: pace.since() };
         pace.admit(ahead, cancel.time_left(), self.inner.clock.now())
             .inspect_err(|_| state.refused += 1)
@@ -203,7 +207,7 @@ impl Admission {
         account.nanos += nanos;
         state.latest = state.latest.max(begins.saturating_add(nanos));
         state.nanos += nanos;
-        Ok(Permit { inner: Arc::clone(&self.inner), tenant, nanos, begins })
+        Ok(Permit { inner: Arc::clone(&self.inner), tenant, nanos, begins, running: None })
     }
 
     /// Queues an admitted search for a pool. The caller must give the pool a task that [runs the
@@ -228,22 +232,30 @@ impl Admission {
         if let Some(account) = state.tenants.get_mut(&permit.tenant) {
             account.waiting_nanos += permit.nanos;
         }
-        state.pace.get_or_insert_with(|| Pace::new(self.inner.clock.now()));
+        if state.queues.iter().all(BTreeMap::is_empty) {
+            let (now, is_idle) = (self.inner.clock.now(), state.running == 0);
+            let pace = state.pace.get_or_insert_with(|| Pace::new(now));
+            pace.begin(now);
+            if is_idle {
+                pace.wake(now);
+            }
+        }
         state.queues[pool].insert(turn, Waiting { job: Box::new(job), permit, cancel });
     }
 
     /// Runs the next search of a pool, if one is waiting.
     pub fn run_next(&self, pool: usize) {
         let mut state = self.inner.state.lock();
-        let Some(((begins, number), next)) = state.queues[pool].pop_first() else { return };
+        let Some(((begins, number), mut next)) = state.queues[pool].pop_first() else { return };
         if let Some(deadline) = next.cancel.deadline() {
             state.deadlines.remove(&(deadline, number));
         }
         state.now = state.now.max(begins);
         state.note_left(&next.permit);
-        if let Some(pace) = &mut state.pace {
-            pace.note(next.permit.nanos, self.inner.clock.now());
-        }
+        // A stopped search ends at once. If it counted, the queue would seem the faster the later it is.
+        let work = if next.cancel.check().is_ok() { next.permit.nanos } else { 0 };
+        next.permit.running = Some((work, next.cancel.deadline()));
+        state.running += 1;
         drop(state);
         (next.job)(Ok(next.permit));
     }
@@ -302,9 +314,6 @@ impl State {
         if let Some(account) = self.tenants.get_mut(&permit.tenant) {
             account.waiting_nanos -= permit.nanos;
         }
-        if self.queues.iter().all(BTreeMap::is_empty) {
-            self.pace = None;
-        }
     }
 
     /// Registers a tenant, and removes tenants that have no work left.
@@ -344,6 +353,12 @@ impl Drop for Permit {
     fn drop(&mut self) {
         let mut state = self.inner.state.lock();
         state.nanos -= self.nanos;
+        if let Some((work, deadline)) = self.running {
+            let now = self.inner.clock.now();
+            let work = if deadline.is_some_and(|at| at <= now) { 0 } else { work };
+            state.running -= 1;
+            state.pace.iter_mut().for_each(|pace| pace.note(work, now));
+        }
         if state.nanos == 0 {
             // When all tenants are idle, none stays ahead of another.
             state.now = state.now.max(state.latest);

@@ -19,14 +19,18 @@ const BURST_SHARE: f64 = 0.75;
 /// answer no more requests, only later.
 const STANDING_SHARE: f64 = 0.25;
 
+/// A queue that has refused a request counts as overloaded for so long, even if it runs empty.
+const CALM_AFTER: Duration = Duration::from_secs(1);
+
 /// The shortest time to retry. Earlier retries cost more than they save.
 pub(crate) const RETRY_MIN: Duration = Duration::from_millis(1);
 
-/// The progress of a queue since it was last empty. The caller chooses the unit of work.
+/// The progress of a queue while it has work. The caller chooses the unit of work.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
     since: Instant,
     last: Instant,
+    refused: Option<Instant>,
     /// Fading sums of the work done, and of the seconds that it took.
     work: f64,
     seconds: f64,
@@ -57,7 +61,24 @@ pub struct TooLate {
 impl Pace {
     /// For a queue that gets its first request.
     pub fn new(now: Instant) -> Self {
-        Self { since: now, last: now, work: 0.0, seconds: 0.0 }
+        Self { since: now, last: now, refused: None, work: 0.0, seconds: 0.0 }
+    }
+
+    /// Notes that work begins after a pause. The pause says nothing about the pace.
+    pub fn wake(&mut self, now: Instant) {
+        self.last = self.last.max(now);
+    }
+
+    /// Notes that an empty queue gets a request. After a calm it is measured anew, since few threads
+    /// were at work.
+    pub fn begin(&mut self, now: Instant) {
+        if !self.is_overloaded(now) {
+            *self = Self::new(now);
+        }
+    }
+
+    fn is_overloaded(&self, now: Instant) -> bool {
+        self.refused.is_some_and(|at| now.saturating_duration_since(at) < CALM_AFTER)
     }
 
     /// The time of a request that waits for at most `wait` in a queue that stands.
@@ -70,7 +91,7 @@ impl Pace {
         self.since
     }
 
-    /// Notes work that has left the queue.
+    /// Notes work that is done.
     pub fn note(&mut self, work: u64, now: Instant) {
         let seconds = now.saturating_duration_since(self.last).as_secs_f64();
         let kept = MEMORY.as_secs_f64() / (MEMORY.as_secs_f64() + seconds);
@@ -82,24 +103,31 @@ impl Pace {
     /// Lets a request with so much time left join the queue. `Duration::MAX` always may.
     ///
     /// # Errors
-    /// [`TooLate`] if the prediction is too long, and the oldest request shows that waits are real.
-    pub fn admit(&self, ahead: Ahead, time_left: Duration, now: Instant) -> Result<(), TooLate> {
+    /// [`TooLate`] if the prediction is too long, and waits have shown to be real.
+    pub fn admit(
+        &mut self,
+        ahead: Ahead,
+        time_left: Duration,
+        now: Instant,
+    ) -> Result<(), TooLate> {
         if time_left == Duration::MAX {
             return Ok(());
         }
         let is_standing = now.saturating_duration_since(self.since) > time_left;
         let patience = time_left.mul_f64(if is_standing { STANDING_SHARE } else { BURST_SHARE });
         let waited = now.saturating_duration_since(ahead.since);
-        if waited <= time_left.mul_f64(STANDING_SHARE / 2.0) {
+        if waited <= time_left.mul_f64(STANDING_SHARE / 2.0) && !self.is_overloaded(now) {
             return Ok(());
         }
         let seconds = self.seconds + now.saturating_duration_since(self.last).as_secs_f64();
         // While nothing has left the queue, the oldest request is all that is known.
         let wait = Duration::try_from_secs_f64(ahead.work as f64 * seconds / self.work);
-        match wait.unwrap_or(waited) {
-            wait if wait > patience => Err(TooLate { wait, patience }),
-            _ => Ok(()),
+        let wait = wait.unwrap_or(waited);
+        if wait <= patience {
+            return Ok(());
         }
+        self.refused = Some(now);
+        Err(TooLate { wait, patience })
     }
 }
 

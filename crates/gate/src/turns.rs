@@ -35,8 +35,7 @@ struct State {
     lanes: HashMap<u64, VecDeque<Waiting>>,
     /// The order in which the lanes get their next turn.
     order: VecDeque<u64>,
-    /// None while nothing waits.
-    pace: Option<Pace>,
+    pace: Pace,
     count: usize,
 }
 
@@ -58,7 +57,7 @@ impl Turns {
             scout: Scout::Back(Instant::now()),
             lanes: HashMap::new(),
             order: VecDeque::new(),
-            pace: None,
+            pace: Pace::new(Instant::now().into_std()),
             count: 0,
         };
         Self { time_max: Pace::time_for(wait_max), state: Mutex::new(state) }
@@ -96,11 +95,11 @@ impl Turns {
             tokio::task::yield_now().await;
             let (mut state, now) = (self.state.lock(), Instant::now());
             if state.count == 0 {
-                (state.scout, state.pace) = (Scout::Back(now), None);
+                state.scout = Scout::Back(now);
                 return;
             }
             let next = Vec::from_iter(std::iter::from_fn(|| state.next()).take(turns));
-            state.pace.iter_mut().for_each(|pace| pace.note(next.len() as u64, now.into_std()));
+            state.pace.note(next.len() as u64, now.into_std());
             drop(state);
             // A caller may have left just now.
             next.into_iter().for_each(|turn| _ = turn.send(()));
@@ -115,7 +114,11 @@ impl State {
         time_left: Duration,
         now: Instant,
     ) -> Result<oneshot::Receiver<()>> {
-        let pace = self.pace.get_or_insert_with(|| Pace::new(now.into_std()));
+        let pace = &mut self.pace;
+        if self.count == 0 {
+            pace.begin(now.into_std());
+            pace.wake(now.into_std());
+        }
         if let Some(own) = self.lanes.get(&lane) {
             // Each of the lane's turns comes after one of every other lane.
             let work = (own.len() * self.lanes.len()).min(self.count) as u64;
@@ -170,7 +173,7 @@ mod tests {
         let served = many.iter_mut().filter_map(|turn| turn.try_recv().ok()).count();
         assert!(served < 2 * TURNS_PER_THREAD, "{served} came first");
         many.pop().expect("the last").await.expect("a turn");
-        while turns.state.lock().pace.is_some() {
+        while matches!(turns.state.lock().scout, Scout::Sent(_)) {
             tokio::task::yield_now().await;
         }
         assert!(turns.enter(|| 1, || Duration::MAX).expect("room").is_none(), "it is calm again");

@@ -200,3 +200,20 @@ fn a_search_that_would_be_late_is_refused_at_once_and_other_tenants_are_not() {
     assert_eq!(admission.check_wait("calm", &within(200 * MS)), Ok(()));
     assert_eq!(admission.stats().refused, 1);
 }
+
+#[test]
+fn searches_that_expire_in_the_queue_do_not_make_it_seem_faster() {
+    let clock = Arc::new(TestClock::default());
+    let admission = Admission::new(10_000 * MS, 1, 1, clock.clone());
+    let within = |time| Cancel::new(clock.clone(), Some(clock.now() + time));
+    for time in [(20, 1_000), (200, 50), (80, 1_000)].into_iter().flat_map(|(n, ms)| vec![ms; n]) {
+        admission.queue(0, admission.enter("busy", MS).expect("room"), within(time * MS), drop);
+    }
+    for _ in 0..20 {
+        clock.advance(5 * MS);
+        admission.run_next(0);
+    }
+    (0..200).for_each(|_| admission.run_next(0));
+    let late = admission.check_wait("busy", &within(200 * MS)).expect_err("80 are ahead");
+    assert!(late.wait.abs_diff(400 * MS) < MS, "{late}");
+}
