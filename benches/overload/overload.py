@@ -41,20 +41,21 @@ class Load:
 
 
 @contextmanager
-def quota(cores: float) -> Iterator[tuple[list[str], Callable[[], object]]]:
-    """Yields the words that run a program in a new control group, and what puts its quota in force."""
+def quota(cores: float) -> Iterator[tuple[list[str], Callable[[bool], object]]]:
+    """Yields the words that run a program in a new control group, and what sets or lifts its quota."""
     lines = Path("/proc/self/cgroup").read_text().splitlines()
     own = [line.split(":")[2] for line in lines if "cpu" in line.split(":")[1].split(",")]
     if not own:
         shares = ["-p", f"CPUQuota={100 * cores:.0f}%", "-p", f"CPUQuotaPeriodSec={PERIOD_US}us"]
-        yield ["systemd-run", "--scope", "-q", *shares], lambda: None
+        yield ["systemd-run", "--scope", "-q", *shares], lambda _: None
         return
     group = Path(f"/sys/fs/cgroup/cpu{own[0]}/vicinal-{os.getpid()}")
     group.mkdir()
     try:
         (group / "cpu.cfs_period_us").write_text(str(PERIOD_US))
         words = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(group)]
-        yield words, lambda: (group / "cpu.cfs_quota_us").write_text(f"{cores * PERIOD_US:.0f}")
+        share = f"{cores * PERIOD_US:.0f}"
+        yield words, lambda is_set: (group / "cpu.cfs_quota_us").write_text(share if is_set else "-1")
     finally:
         group.rmdir()
 
@@ -164,10 +165,13 @@ def main() -> None:
     for kind in asked.kinds.split(","):
         with quota(asked.cores) as (words, limit):
             folder = Path(asked.scratch) / kind
+            # The server chooses its threads by the quota that it starts with, as in a container.
+            limit(True)
             node = Node([*words, asked.server, "serve"], asked.client, folder, {})
             try:
+                limit(False)
                 fill(node, kind)
-                limit()
+                limit(True)
                 lines += measure(node, kind, asked)
             finally:
                 node.process.kill()
