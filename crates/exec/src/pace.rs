@@ -169,7 +169,10 @@ mod tests {
         for (load, deadline_ms) in [(2, 200), (2, 1_000), (10, 200), (10, 1_000)] {
             let [in_time, late, _] = offer(load, 20_000, deadline_ms);
             assert!(in_time >= 19_800, "{load} times, {deadline_ms} ms: {in_time} in time");
-            assert!(late <= deadline_ms / 4, "only of the first burst: {late}");
+            // The first burst is let in until its oldest request has waited for an eighth of the
+            // deadline. At ten times the rate, the last fifth of it is late.
+            let burst = load * load * deadline_ms / 8 / (load - 1);
+            assert!(late <= burst / 5 + load, "{late} of a first burst of {burst}");
         }
     }
 
