@@ -252,9 +252,7 @@ impl Admission {
         }
         state.now = state.now.max(begins);
         state.note_left(&next.permit);
-        // A stopped search ends at once. If it counted, the queue would seem the faster the later it is.
-        let work = if next.cancel.check().is_ok() { next.permit.nanos } else { 0 };
-        next.permit.running = Some((work, next.cancel.deadline()));
+        next.permit.running = Some((next.permit.nanos, next.cancel.deadline()));
         state.running += 1;
         drop(state);
         (next.job)(Ok(next.permit));
@@ -355,6 +353,7 @@ impl Drop for Permit {
         state.nanos -= self.nanos;
         if let Some((work, deadline)) = self.running {
             let now = self.inner.clock.now();
+            // An expired search ends at once. If it counted, a late queue would seem fast.
             let work = if deadline.is_some_and(|at| at <= now) { 0 } else { work };
             state.running -= 1;
             state.pace.iter_mut().for_each(|pace| pace.note(work, now));
