@@ -52,9 +52,9 @@ impl Connections {
         Arc::clone(&self.free).try_acquire_owned().ok()
     }
 
-    /// Whether more than half of the places are taken.
+    /// Whether less than an eighth of the places is free.
     pub fn is_crowded(&self) -> bool {
-        self.free.available_permits() < self.max / 2
+        self.free.available_permits() < self.max.div_ceil(8)
     }
 
     /// Counts a new connection.
