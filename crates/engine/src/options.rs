@@ -52,6 +52,8 @@ pub struct EngineOptions {
     pub compaction: Compaction,
     /// Whether search threads stay on their cores.
     pub pin_threads: bool,
+    /// Whether the threads that build and merge have a lower priority than the others.
+    pub searches_come_first: bool,
     /// Predicted time of searches that may wait for or run on the search pool, for each of
     /// its threads.
     pub searches_waiting_max: Duration,
@@ -129,6 +131,7 @@ impl EngineOptions {
             answer_bytes_max: limits::MESSAGE_BYTES_MAX,
             compaction: Compaction::Automatic,
             pin_threads: true,
+            searches_come_first: true,
             searches_waiting_max: Duration::from_secs(2),
             accelerator: None,
             devices: DeviceOptions::default(),

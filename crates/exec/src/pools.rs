@@ -67,6 +67,8 @@ pub struct Pools {
     build: Arc<ThreadPool>,
     merge: Arc<ThreadPool>,
     threads: Threads,
+    /// Gives the calling thread a nice value.
+    lower: fn(i32),
     counters: Arc<Counters>,
     nodes: Arc<Nodes>,
     next_node: AtomicUsize,
@@ -88,6 +90,23 @@ impl Pools {
     /// # Errors
     /// [`PoolError`] if the operating system cannot start a thread.
     pub fn new(topology: &Topology, options: &PoolOptions) -> Result<Self, PoolError> {
+        Self::start(topology, options, be_nice)
+    }
+
+    /// Like [`new`](Self::new), but all threads keep the priority of the process. Tests need that:
+    /// they wait for builds and merges while other tests keep the cores busy.
+    ///
+    /// # Errors
+    /// [`PoolError`] if the operating system cannot start a thread.
+    pub fn of_one_priority(topology: &Topology, options: &PoolOptions) -> Result<Self, PoolError> {
+        Self::start(topology, options, |_| ())
+    }
+
+    fn start(
+        topology: &Topology,
+        options: &PoolOptions,
+        lower: fn(i32),
+    ) -> Result<Self, PoolError> {
         let counters = Arc::new(Counters::default());
         let or_all = |threads: usize| match threads {
             0 => Topology::parallelism().min(topology.core_count()).max(1),
@@ -108,12 +127,12 @@ impl Pools {
         let search = search.collect::<Result<_, _>>()?;
         let read = pool("read".into(), or_all(options.search_threads), |_| (), &counters)?;
         let threads = or_all(options.build_threads);
-        let grow = pool("grow".into(), threads, |_| be_nice(GROW_NICE), &counters)?;
-        let build = pool("build".into(), threads, |_| be_nice(BUILD_NICE), &counters)?;
-        let merge = pool("merge".into(), threads, |_| be_nice(MERGE_NICE), &counters)?;
+        let grow = pool("grow".into(), threads, move |_| lower(GROW_NICE), &counters)?;
+        let build = pool("build".into(), threads, move |_| lower(BUILD_NICE), &counters)?;
+        let merge = pool("merge".into(), threads, move |_| lower(MERGE_NICE), &counters)?;
         let (nodes, next_node) = (Nodes::new(topology), AtomicUsize::new(0));
         let threads = Threads::Own;
-        Ok(Self { search, read, grow, build, merge, threads, counters, nodes, next_node })
+        Ok(Self { search, read, grow, build, merge, threads, lower, counters, nodes, next_node })
     }
 
     /// Pools for simulations, which give the same results on every run and machine. All of them
@@ -132,6 +151,7 @@ impl Pools {
             build: Arc::clone(&only),
             merge: only,
             threads: Threads::ByHand,
+            lower: |_| (),
             counters,
             nodes: Nodes::new(&Topology::of(vec![NumaNode { number: 0, cores: vec![0] }])),
             next_node: AtomicUsize::new(0),
@@ -176,8 +196,8 @@ impl Pools {
         if self.threads == Threads::ByHand {
             return Ok(Arc::clone(&self.build));
         }
-        let threads = self.build.current_num_threads();
-        pool("build".into(), threads, |_| be_nice(BUILD_NICE), &self.counters)
+        let (threads, lower) = (self.build.current_num_threads(), self.lower);
+        pool("build".into(), threads, move |_| lower(BUILD_NICE), &self.counters)
     }
 
     /// The pool that merges segments and builds their indexes, at the lowest priority.

@@ -69,7 +69,8 @@ pub(crate) fn start_pools(options: &EngineOptions, threads: Threads) -> Result<P
         pin: options.pin_threads,
     };
     let pools = match threads {
-        Threads::Own => Pools::new(&options.topology, &pool_options),
+        Threads::Own if options.searches_come_first => Pools::new(&options.topology, &pool_options),
+        Threads::Own => Pools::of_one_priority(&options.topology, &pool_options),
         Threads::ByHand => Pools::by_hand(),
     };
     pools.map_err(|error| {

@@ -24,6 +24,7 @@ pub(crate) fn options(disk: Arc<dyn Disk>) -> EngineOptions {
         // Tests count segments, so only the compaction tests ask for merges.
         compaction: Compaction::OnRequest,
         pin_threads: false,
+        searches_come_first: false,
         disk_reserve_bytes: 0,
         machine: slow_at_comparing(),
         ..EngineOptions::new(disk, PathBuf::from("data"), Arc::new(SystemClock))

@@ -77,14 +77,13 @@ fn apply(engine: &Engine, spec: IndexSpec) -> (SegmentIndexDescription, bool) {
     let change = || {
         let mode = ApplyMode::default();
         engine.apply_collection("", declared(spec), mode, None).expect("a right declaration");
-        // Builds have a low priority, so a busy machine leaves them little time.
         let deadline = SystemClock.now() + Duration::from_secs(600);
         let mut is_seen = false;
         while !describe(engine).fully_indexed {
             assert!(SystemClock.now() < deadline, "{:?}", describe(engine));
             let building = describe(engine).segments[0].indexes[0].building.clone();
             is_seen |= building.is_some_and(|(_, progress)| (0.0..=1.0).contains(&progress));
-            std::thread::park_timeout(Duration::from_millis(1));
+            std::thread::park_timeout(Duration::from_millis(5));
         }
         (index(engine), is_seen)
     };
@@ -94,7 +93,7 @@ fn apply(engine: &Engine, spec: IndexSpec) -> (SegmentIndexDescription, bool) {
             let query = VectorInput::Floats(vector(17).collect());
             let found = engine.search_blocking("", NAME, Search::new(query, 1), Cancel::never());
             assert_eq!(found.expect("a search").results[0].rows.ids, Ids::Int(vec![17]));
-            std::thread::park_timeout(Duration::from_millis(1));
+            std::thread::park_timeout(Duration::from_millis(5));
         }
         changing.join().expect("the index is built")
     })

@@ -100,6 +100,7 @@ impl Merges {
     }
 
     /// Runs a merge on its threads. Searches wait for that of a load, so it has the priority of a build.
+    /// So has one on a short disk, for which writes wait.
     pub(super) fn with_pool<T>(
         &self,
         pools: &Pools,
@@ -114,9 +115,11 @@ impl Merges {
             }
             SegmentView::Memory(_) => false,
         };
-        let own = self.base.view().segments.iter().any(is_loaded).then(|| pools.another_build());
-        let own =
-            own.transpose().inspect_err(|error| tracing::warn!("a load is merged slowly: {error}"));
+        let background = self.base.background.upgrade();
+        let is_awaited = background.is_some_and(|of| of.disk_room().free_if_short().is_some())
+            || self.base.view().segments.iter().any(is_loaded);
+        let own = is_awaited.then(|| pools.another_build()).transpose();
+        let own = own.inspect_err(|error| tracing::warn!("a merge runs slowly: {error}"));
         merge(own.ok().flatten().as_deref().unwrap_or(pools.merge()))
     }
 
