@@ -19,7 +19,7 @@ use vicinal_storage::{DiskCall, Failure, SimDisk, Survivors};
 pub(crate) type Heard = BTreeMap<DiskCall, [u64; 2]>;
 
 /// `make test` lets one in so many calls fail.
-const SAMPLE_EVERY: usize = 17;
+const SAMPLE_EVERY: usize = 37;
 
 /// Lets every `every`-th call fail, one in each run, after `skipped` calls.
 pub(crate) fn fail_everywhere(

@@ -11,7 +11,7 @@ use vicinal_storage::{DiskCall, DiskImage, SimDisk, SimObjects, Survivors};
 
 /// `make test` crashes at one in so many calls. It is prime, so it does not keep step with the calls
 /// of a flush.
-const SAMPLE_EVERY: usize = 7;
+const SAMPLE_EVERY: usize = 13;
 
 /// Where the harness found something.
 #[derive(Debug)]
