@@ -1,10 +1,14 @@
 //! Invalid requests, with their codes and messages.
 
 use crate::serving::{DIM, TestServer, batch, docs, ids, nearest, packed, refused, vector};
+use hyper_util::client::legacy::Client;
+use hyper_util::rt::TokioExecutor;
 use std::time::Duration;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Code, Request};
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
+use vicinal_api::v1::rows_client::RowsClient;
+use vicinal_api::v1::search_client::SearchClient;
 
 fn insert(rows: v1::RowBatch) -> v1::InsertRequest {
     v1::InsertRequest { collection: "docs".to_owned(), rows: Some(rows), ..Default::default() }
@@ -145,21 +149,6 @@ async fn wrong_reads_are_refused() {
     refused(server.rows().get(get).await, Code::InvalidArgument, "colour");
 }
 
-/// Retries until the server itself answers. The client's own timeout sometimes fires first, and has
-/// a different message.
-async fn answered<T, F>(ask: impl Fn() -> F) -> Result<Response<T>, Status>
-where
-    F: Future<Output = Result<Response<T>, Status>>,
-{
-    for _ in 0..200 {
-        let answer = ask().await;
-        if !answer.as_ref().is_err_and(|status| status.message() == "Timeout expired") {
-            return answer;
-        }
-    }
-    panic!("the client was faster each time");
-}
-
 #[tokio::test]
 async fn a_deadline_that_passed_is_said_so() {
     fn hurried<T>(message: T) -> Request<T> {
@@ -168,11 +157,15 @@ async fn a_deadline_that_passed_is_said_so() {
         request
     }
     let server = TestServer::with_docs().await;
-    let search = || async { server.search().search(hurried(nearest(0.0, 1))).await };
-    refused(answered(search).await, Code::DeadlineExceeded, "deadline passed");
-    let rows = || async { server.rows().insert(hurried(insert(batch([1])))).await };
-    let text = "repeat it with the same request_id";
-    refused(answered(rows).await, Code::DeadlineExceeded, text);
+    // A channel of tonic would give up by itself, and the server's answer would not be seen.
+    let patient = Client::builder(TokioExecutor::new()).http2_only(true).build_http();
+    let origin = http::Uri::try_from(format!("http://{}", server.running.grpc_addr())).unwrap();
+    let mut search = SearchClient::with_origin(patient.clone(), origin.clone());
+    let found = search.search(hurried(nearest(0.0, 1))).await;
+    refused(found, Code::DeadlineExceeded, "deadline passed");
+    let written =
+        RowsClient::with_origin(patient, origin).insert(hurried(insert(batch([1])))).await;
+    refused(written, Code::DeadlineExceeded, "repeat it with the same request_id");
 }
 
 #[tokio::test]
