@@ -29,19 +29,29 @@ const OTHER_FILES: u64 = 1_024;
 /// # Errors
 /// [`Internal`](vicinal_types::ErrorKind::Internal) if /proc is not there.
 pub fn memory() -> Result<ProcessMemory> {
+    // Older kernels and some sandboxes do not have it.
+    memory_with(&std::fs::read_to_string("/proc/self/smaps_rollup").unwrap_or_default())
+}
+
+/// Like [`memory`], without the large pages. To count those, the kernel walks all page tables.
+///
+/// # Errors
+/// As [`memory`].
+pub fn resident_memory() -> Result<ProcessMemory> {
+    memory_with("")
+}
+
+fn memory_with(maps: &str) -> Result<ProcessMemory> {
     let path = "/proc/self/status";
     let text = std::fs::read_to_string(path)
         .map_err(|error| Error::internal(format!("cannot read {path}")).caused_by(error))?;
-    // Older kernels and some sandboxes do not have it.
-    let maps = std::fs::read_to_string("/proc/self/smaps_rollup").unwrap_or_default();
-    parse_memory(&text, &maps)
+    parse_memory(&text, maps)
         .ok_or_else(|| Error::internal(format!("{path} has no RssAnon or RssFile")))
 }
 
 /// Reads only the anonymous memory, which is fast.
 pub fn anonymous_bytes() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    parse_memory(&status, "").map_or(0, |memory| memory.anonymous_bytes)
+    resident_memory().map_or(0, |memory| memory.anonymous_bytes)
 }
 
 fn parse_memory(status: &str, maps: &str) -> Option<ProcessMemory> {

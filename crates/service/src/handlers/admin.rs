@@ -15,7 +15,7 @@ impl Service {
     fn own_stats(&self, call: &Call) -> Result<v1::StatsResponse> {
         let mut stats = self.local.engine.stats();
         stats.collections.retain(|of| call.may(Object::Collection(&of.database, &of.collection)));
-        let memory = process::memory()?;
+        let memory = process::resident_memory()?;
         let component =
             |(name, bytes): (&str, u64)| v1::MemoryComponent { name: name.to_owned(), bytes };
         let components = stats.memory.into_iter().map(component).collect();
