@@ -25,10 +25,12 @@ fn window(of: &Window) -> Value {
 }
 
 fn rpc(of: &RpcWindow, covered_s: u32) -> Value {
+    // Requests that were refused because of the load have no latency.
+    let timed: u64 = of.buckets.iter().sum();
     json!({
         "rpc": of.rpc, "requests": of.requests, "errors": of.errors, "slow": of.slow,
         "items": of.items, "per_s": of.requests as f64 / f64::from(covered_s.max(1)),
-        "mean_us": of.total_us as f64 / of.requests.max(1) as f64, "total_us": of.total_us,
+        "mean_us": of.total_us as f64 / timed.max(1) as f64, "total_us": of.total_us,
         "min_us": of.min_us, "max_us": of.max_us, "p50_us": of.p50_us, "p90_us": of.p90_us,
         "p95_us": of.p95_us, "p99_us": of.p99_us, "p999_us": of.p999_us,
         "recall": (of.recall_count > 0).then(|| of.recall_sum / of.recall_count as f64),
@@ -49,4 +51,16 @@ fn resources(of: &Resources) -> Value {
         "connections": of.connections, "connections_opened": of.connections_opened,
         "requests_in_flight": of.requests_in_flight, "caches": caches.collect::<Value>(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusals_do_not_lower_the_mean() {
+        let mut window = RpcWindow::default();
+        (window.requests, window.total_us, window.buckets) = (10, 600, vec![1, 2]);
+        assert_eq!(rpc(&window, 1)["mean_us"], 200.0);
+    }
 }
