@@ -17,7 +17,10 @@ const BURST_SHARE: f64 = 0.75;
 
 /// The same once the queue has stood for as long as the request has time. A longer queue would
 /// answer no more requests, only later.
-const STANDING_SHARE: f64 = 0.25;
+const STANDING_SHARE: f64 = 0.4;
+
+/// A prediction counts once the oldest request has really waited for this part of the time.
+const PROOF_SHARE: f64 = 0.125;
 
 /// A queue that has refused a request counts as overloaded for so long, even if it runs empty.
 const CALM_AFTER: Duration = Duration::from_secs(1);
@@ -116,7 +119,7 @@ impl Pace {
         let is_standing = now.saturating_duration_since(self.since) > time_left;
         let patience = time_left.mul_f64(if is_standing { STANDING_SHARE } else { BURST_SHARE });
         let waited = now.saturating_duration_since(ahead.since);
-        if waited <= time_left.mul_f64(STANDING_SHARE / 2.0) && !self.is_overloaded(now) {
+        if waited <= time_left.mul_f64(PROOF_SHARE) && !self.is_overloaded(now) {
             return Ok(());
         }
         let seconds = self.seconds + now.saturating_duration_since(self.last).as_secs_f64();

@@ -5,7 +5,6 @@
 //! continue.
 
 mod meant;
-mod timeout;
 
 use crate::aside::Aside;
 use crate::auth::Auth;
@@ -13,10 +12,13 @@ use crate::belonging::Belonging;
 use crate::body::{Budget, Charge, Held, Metered, RETRY_AFTER, Response};
 use crate::call::Context;
 use crate::ended::{WORK, micros, phases_out, plan_out};
+use crate::floods::{Floods, Refusal};
 use crate::forward_header::TOOK_US;
-use crate::record::Record;
+use crate::peeked::Peeked;
+use crate::record::{Record, Views};
 use crate::requests::Requests;
 use crate::rpc::{Requirement, Rpc};
+use crate::timeout;
 use crate::turns::Turns;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
@@ -40,8 +42,8 @@ use vicinal_api::v1;
 use vicinal_config::Config;
 use vicinal_engine::{Engine, OVERLOADED};
 use vicinal_transport::Remote;
-use vicinal_transport::status::{code_name, corrected, is_ours, panic_text, status};
-use vicinal_types::{Error, ErrorKind, Phase};
+use vicinal_transport::status::{code_name, corrected, error_of, is_ours, panic_text, status};
+use vicinal_types::{Error, ErrorKind, Phase, SystemClock};
 
 /// A response that holds its request's in-flight slot until it is sent.
 pub type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
@@ -66,6 +68,8 @@ pub struct Gate {
     in_flight: Arc<Semaphore>,
     spare: Arc<Semaphore>,
     turns: Arc<Turns>,
+    /// None if searches or writes are audited, because each then needs its line.
+    floods: Option<Floods>,
     aside: Aside,
     limits: GateLimits,
     budget: Arc<Budget>,
@@ -93,8 +97,10 @@ impl Gate {
             message_bytes: config.limits.message_bytes,
             receive_timeout: Duration::from_millis(config.limits.receive_timeout_ms),
         };
+        let is_audited = !config.audit.reads.is_empty() || !config.audit.writes.is_empty();
         Self {
             auth,
+            floods: (!is_audited).then(|| Floods::new(Arc::new(SystemClock))),
             belonging: Belonging::of(engine),
             requests: Requests::new(config.metrics.max_collections),
             in_flight: Arc::new(Semaphore::new(limits.requests)),
@@ -116,6 +122,57 @@ impl Gate {
     pub fn is_idle(&self) -> bool {
         self.in_flight.available_permits() == self.limits.requests
             && self.spare.available_permits() == SPARE_PLACES
+    }
+
+    /// Like [`answer`](Self::answer), for gRPC. The excess of a flood is refused before it is read.
+    pub async fn answer_grpc<B: Body<Data = Bytes, Error: Into<StdError> + Unpin> + Unpin>(
+        &self,
+        rpc: Rpc,
+        request: http::Request<B>,
+        remote: Arc<Remote>,
+        handle: impl FnOnce(http::Request<Metered<Peeked<B>>>) -> Answer,
+    ) -> HeldResponse {
+        let (head, mut body) = request.map(Peeked::new).into_parts();
+        let entered =
+            self.floods.as_ref().map(|of| of.enter(rpc, &remote, &head.headers, &mut body));
+        let member = match entered.transpose() {
+            Ok(member) => member,
+            Err(refusal) => return self.turn_away(rpc, &remote, &refusal),
+        };
+        let request = http::Request::from_parts(head, body);
+        // Boxed, so that a refusal does not copy its kilobytes.
+        let response = Box::pin(self.answer(rpc, request, remote, handle)).await;
+        match (member, response.extensions().get::<Status>()) {
+            (Some(member), None) => member.answered(),
+            (Some(member), Some(status)) if is_shed(status) => {
+                member.refused(|| self.refusal(rpc, status));
+            }
+            _ => {}
+        }
+        response
+    }
+
+    /// The answer for requests like one that a queue has refused. It is short, because it is sent twice
+    /// in each refusal's headers.
+    fn refusal(&self, rpc: Rpc, of_queue: &Status) -> Refusal {
+        let wait = error_of(of_queue).and_then(|error| error.retry_hint()).unwrap_or(RETRY_AFTER);
+        let refusal = status(&Error::exhausted(OVERLOADED).retry_after(wait));
+        let [requests, errors] = self.requests.refusals(rpc);
+        let of_clients = Views::client_requests(rpc, Code::ResourceExhausted);
+        Refusal {
+            headers: refusal.into_http::<()>().into_parts().0.headers,
+            counters: [requests, errors, of_clients],
+        }
+    }
+
+    fn turn_away(&self, rpc: Rpc, remote: &Remote, refusal: &Refusal) -> HeldResponse {
+        // The same credentials were let in within the last second.
+        remote.note_caller();
+        refusal.counters.iter().for_each(|counter| counter.increment(1));
+        self.auth.records.views.note_unread(rpc);
+        let mut response = http::Response::new(Held::new(tonic::body::Body::empty(), None, None));
+        response.headers_mut().clone_from(&refusal.headers);
+        response
     }
 
     /// Lets a request in, and has `handle` answer it. Failures also become responses.
@@ -259,9 +316,8 @@ impl Gate {
         // tonic leaves the status of a failed call in the extensions. So does a door that answers
         // failures within its messages.
         let code = response.extensions().get::<Status>().map_or(Code::Ok, Status::code);
-        let is_shed = |status: &Status| status.message().contains(OVERLOADED);
-        if code != Code::Ok && response.extensions().get().is_some_and(is_shed) {
-            record.facts.lock().is_shed = code == Code::ResourceExhausted;
+        if response.extensions().get().is_some_and(is_shed) {
+            record.facts.lock().is_shed = true;
         }
         let goes_on = code == Code::Ok && record.rpc.is_stream();
         // A change that outlives its deadline is audited when it ends, with its true outcome.
@@ -328,6 +384,11 @@ impl Gate {
             None => tracing::debug!(took_us, "ok"),
         }
     }
+}
+
+/// Whether a request was refused because of the load.
+fn is_shed(status: &Status) -> bool {
+    status.code() == Code::ResourceExhausted && status.message().contains(OVERLOADED)
 }
 
 /// The 16 digits of a request id.

@@ -56,10 +56,14 @@ impl Requests {
         entry.requests.increment(1);
         entry.seconds.record(took.as_secs_f64());
         if code != Code::Ok {
-            let [rpc, database, collection] = entry.labels.clone();
-            counter!(ERRORS, &[rpc, database, collection, ("code", code_name(code).to_owned())])
-                .increment(1);
+            entry.errors(code).increment(1);
         }
+    }
+
+    /// The counters of requests that are refused before their collection is known.
+    pub(crate) fn refusals(&self, rpc: Rpc) -> [Counter; 2] {
+        let entry = self.entry(rpc, None);
+        [entry.requests.clone(), entry.errors(Code::ResourceExhausted)]
     }
 
     fn entry(&self, rpc: Rpc, collection: Option<&Collection>) -> Arc<Entry> {
@@ -98,6 +102,11 @@ impl Requests {
 }
 
 impl Entry {
+    fn errors(&self, code: Code) -> Counter {
+        let [rpc, database, collection] = self.labels.clone();
+        counter!(ERRORS, &[rpc, database, collection, ("code", code_name(code).to_owned())])
+    }
+
     /// Whether the labels still hold for a collection, which may have been renamed.
     fn fits(&self, collection: &Collection) -> bool {
         let [_, (_, database), (_, name)] = &self.labels;

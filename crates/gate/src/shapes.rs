@@ -39,6 +39,7 @@ pub enum Content {
 }
 
 struct Field {
+    name: String,
     number: u32,
     /// Bytes of each occurrence, beyond those of the message that has the field.
     bytes: usize,
@@ -52,6 +53,12 @@ enum Inside {
     Varints,
     /// So many bytes for each byte.
     Times(usize),
+}
+
+/// A field as it is on the wire.
+pub(crate) enum Value<'a> {
+    Varint(u64),
+    Bytes(&'a [u8]),
 }
 
 /// All messages, by their full names with a leading dot.
@@ -93,6 +100,15 @@ impl Shapes {
         self.requests.get(method).copied()
     }
 
+    /// The number of a message's field, and the message within it if it holds one.
+    pub(crate) fn field(&self, shape: Shape, name: &str) -> Option<(u32, Option<Shape>)> {
+        let field = self.messages[shape.0].iter().find(|field| field.name == name)?;
+        Some((
+            field.number,
+            if let Inside::Message(inner) = field.inside { Some(inner) } else { None },
+        ))
+    }
+
     /// The bytes that decoding builds, beyond copies of the message's own. A damaged message counts
     /// up to its damage, where the decoder stops too.
     pub fn built_bytes(&self, shape: Shape, message: &[u8]) -> usize {
@@ -103,21 +119,9 @@ impl Shapes {
 
     fn walk(&self, shape: Shape, mut rest: &[u8], levels: usize, bytes: &mut usize) -> Option<()> {
         while !rest.is_empty() {
-            let (number, wire) = decode_key(&mut rest).ok()?;
-            let len = match wire {
-                WireType::Varint => decode_varint(&mut rest).ok().map(|_| 0)?,
-                WireType::LengthDelimited => {
-                    usize::try_from(decode_varint(&mut rest).ok()?).ok()?
-                }
-                WireType::SixtyFourBit => 8,
-                WireType::ThirtyTwoBit => 4,
-                // The decoder skips a group. Counting its fields errs on the safe side.
-                WireType::StartGroup | WireType::EndGroup => 0,
-            };
-            let (value, field) = (
-                rest.split_off(..len)?,
-                self.messages[shape.0].iter().find(|of| of.number == number),
-            );
+            let (number, value) = Value::next(&mut rest)?;
+            let value = if let Value::Bytes(bytes) = value { bytes } else { &[] };
+            let field = self.messages[shape.0].iter().find(|of| of.number == number);
             let Some(field) = field else { continue };
             *bytes += field.bytes;
             match field.inside {
@@ -133,6 +137,22 @@ impl Shapes {
             }
         }
         Some(())
+    }
+}
+
+impl<'a> Value<'a> {
+    /// Takes the next field and its number off a message. None at the end, or at damage.
+    pub(crate) fn next(rest: &mut &'a [u8]) -> Option<(u32, Self)> {
+        let (number, wire) = decode_key(rest).ok()?;
+        let len = match wire {
+            WireType::Varint => return Some((number, Self::Varint(decode_varint(rest).ok()?))),
+            WireType::LengthDelimited => usize::try_from(decode_varint(rest).ok()?).ok()?,
+            WireType::SixtyFourBit => 8,
+            WireType::ThirtyTwoBit => 4,
+            // The decoder skips a group. Counting its fields errs on the safe side.
+            WireType::StartGroup | WireType::EndGroup => 0,
+        };
+        Some((number, Self::Bytes(rest.split_off(..len)?)))
     }
 }
 
@@ -161,7 +181,12 @@ impl<'a> Named<'a> {
         };
         let is_repeated = field.label() == Label::Repeated;
         let bytes = if is_repeated { self.value_bytes(field, &mut Vec::new()) } else { 0 };
-        Field { number: field.number().cast_unsigned(), bytes, inside }
+        Field {
+            name: field.name().to_owned(),
+            number: field.number().cast_unsigned(),
+            bytes,
+            inside,
+        }
     }
 
     /// The size of one value. A message within itself is behind a pointer.

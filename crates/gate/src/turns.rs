@@ -9,6 +9,7 @@
 
 use parking_lot::Mutex;
 use std::collections::{HashMap, VecDeque};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -20,7 +21,18 @@ use vicinal_types::Result;
 const LAG_MAX: Duration = Duration::from_millis(10);
 
 /// Requests for each thread between two rounds of reading. Each runs for at most a millisecond.
-const TURNS_PER_THREAD: usize = 4;
+/// Long rounds read more with each system call, but a request waits for several of them.
+const TURNS_PER_THREAD: RangeInclusive<usize> = 2..=8;
+
+/// A round has one turn for so much of the time of the next request.
+const TIME_PER_TURN: Duration = Duration::from_millis(100);
+
+/// A thread moves tasks to the runtime's shared queue when it has too many, and prefers its own. So
+/// the scout overtakes those. With more than so many there, a round waits for them.
+const OVERTAKEN_MAX: usize = 64;
+
+/// It does not wait for longer than this, so that some answers come even if reading takes all time.
+const ROUND_MAX: Duration = Duration::from_millis(50);
 
 pub(crate) struct Turns {
     /// The time that a request without a deadline is taken to have.
@@ -47,6 +59,7 @@ enum Scout {
 
 struct Waiting {
     since: Instant,
+    time_left: Duration,
     turn: oneshot::Sender<()>,
 }
 
@@ -89,17 +102,23 @@ impl Turns {
     }
 
     async fn scout(self: Arc<Self>) {
-        let turns = TURNS_PER_THREAD * tokio::runtime::Handle::current().metrics().num_workers();
+        let runtime = tokio::runtime::Handle::current().metrics();
         loop {
             // The runtime runs its other tasks and asks the sockets before it comes back.
+            let end = Instant::now() + ROUND_MAX;
             tokio::task::yield_now().await;
+            while runtime.global_queue_depth() > OVERTAKEN_MAX && Instant::now() < end {
+                tokio::task::yield_now().await;
+            }
             let (mut state, now) = (self.state.lock(), Instant::now());
             if state.count == 0 {
                 state.scout = Scout::Back(now);
                 return;
             }
+            let turns = runtime.num_workers() * state.turns_per_thread();
             let next = Vec::from_iter(std::iter::from_fn(|| state.next()).take(turns));
-            state.pace.note(next.len() as u64, now.into_std());
+            // A round that was not full could have served more. It must not make the queue seem slow.
+            state.pace.note(turns as u64, now.into_std());
             drop(state);
             // A caller may have left just now.
             next.into_iter().for_each(|turn| _ = turn.send(()));
@@ -127,9 +146,16 @@ impl State {
             self.order.push_back(lane);
         }
         let (turn, waiting) = oneshot::channel();
-        self.lanes.entry(lane).or_default().push_back(Waiting { since: now, turn });
+        self.lanes.entry(lane).or_default().push_back(Waiting { since: now, time_left, turn });
         self.count += 1;
         Ok(waiting)
+    }
+
+    fn turns_per_thread(&self) -> usize {
+        let next = self.order.front().and_then(|lane| self.lanes.get(lane)?.front());
+        let turns = next.map_or(0, |next| next.time_left.as_millis() / TIME_PER_TURN.as_millis());
+        let turns = usize::try_from(turns).unwrap_or(usize::MAX);
+        turns.clamp(*TURNS_PER_THREAD.start(), *TURNS_PER_THREAD.end())
     }
 
     /// Takes the next request whose caller still waits.
@@ -171,7 +197,7 @@ mod tests {
         let mut many = Vec::from_iter((0..100).map(|_| enter(1)));
         enter(2).await.expect("a turn");
         let served = many.iter_mut().filter_map(|turn| turn.try_recv().ok()).count();
-        assert!(served < 2 * TURNS_PER_THREAD, "{served} came first");
+        assert!(served < 2 * TURNS_PER_THREAD.end(), "{served} came first");
         many.pop().expect("the last").await.expect("a turn");
         while matches!(turns.state.lock().scout, Scout::Sent(_)) {
             tokio::task::yield_now().await;

@@ -76,7 +76,7 @@ impl GrpcDoor {
             MilvusDoor::translate_credentials(request.headers_mut());
             message_bytes = self.milvus.message_bytes();
         }
-        self.gate.answer(rpc, request, remote, move |request| {
+        self.gate.answer_grpc(rpc, request, remote, move |request| {
             compression::answer(request, message_bytes, |request| self.dispatch(rpc, request))
         })
     }

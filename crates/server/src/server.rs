@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
@@ -89,9 +89,9 @@ impl Server {
     ) -> Result<Running, StartError> {
         let (started, recorder) = (clock.now(), Recorder::of_process()?);
         let (files, called) = prepare(&config, &clock)?;
-        let (grpc, grpc_addr) = listen("server.address", config.server.address).await?;
-        let (listener, http_addr) = listen("http.address", config.http.address).await?;
-        let (more, milvus_addr) = listen_for_milvus(&config).await?.unzip();
+        let (grpc, grpc_addr) = listen("server.address", config.server.address)?;
+        let (listener, http_addr) = listen("http.address", config.http.address)?;
+        let (more, milvus_addr) = listen_for_milvus(&config)?.unzip();
         let membership = Membership::start(&config, grpc_addr, &clock)?;
         let entrance = membership.as_ref().map(|member| Arc::clone(&member.entrance));
 
@@ -344,21 +344,24 @@ fn prepare(config: &Config, clock: &Arc<dyn Clock>) -> Result<(KeyFiles, Called)
 }
 
 /// Binds a port, and tells its address.
-async fn listen(
-    key: &'static str,
-    address: SocketAddr,
-) -> Result<(TcpListener, SocketAddr), StartError> {
-    let listener = TcpListener::bind(address).await;
-    let listener = listener.map_err(|source| StartError::Listen { key, address, source })?;
+fn listen(key: &'static str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
+    let listener = bind(address).map_err(|source| StartError::Listen { key, address, source })?;
     let bound = listener.local_addr().map_err(StartError::Runtime)?;
     Ok((listener, bound))
 }
 
-async fn listen_for_milvus(
-    config: &Config,
-) -> Result<Option<(TcpListener, SocketAddr)>, StartError> {
+fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
+    // A client that finds no room tries again only after a second. The system may allow fewer.
+    const UNACCEPTED_MAX: u32 = 16_384;
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(UNACCEPTED_MAX)
+}
+
+fn listen_for_milvus(config: &Config) -> Result<Option<(TcpListener, SocketAddr)>, StartError> {
     let Some(address) = config.milvus.address else { return Ok(None) };
-    listen("milvus.address", address).await.map(Some)
+    listen("milvus.address", address).map(Some)
 }
 
 /// Opens the engine and reads its users. Refuses to expose a server that has none.

@@ -203,9 +203,19 @@ impl Views {
             || is_predicted && took > Duration::from_nanos(notes.predicted_nanos) * SLOW_TIMES
     }
 
+    /// The counter of clients' requests with this outcome.
+    pub(crate) fn client_requests(rpc: Rpc, code: Code) -> Counter {
+        metrics::counter!("vicinal_client_requests_total", "rpc" => rpc.name(), "code" => code_name(code))
+    }
+
+    /// Tallies a request that was refused because of the load before it got a record.
+    pub(crate) fn note_unread(&self, rpc: Rpc) {
+        self.stripes[0].lock().tally.note_unread(rpc);
+    }
+
     fn count(&self, record: &Record, code: Code, is_slow: bool) {
         let rpc = record.rpc.name();
-        let of_code = |code| metrics::counter!("vicinal_client_requests_total", "rpc" => rpc, "code" => code_name(code));
+        let of_code = |code| Self::client_requests(record.rpc, code);
         let new = || (of_code(Code::Ok), metrics::histogram!(CLIENT_SECONDS, "rpc" => rpc));
         let (well, seconds) = self.series[record.rpc.number()].get_or_init(new);
         seconds.record(record.journal.total());

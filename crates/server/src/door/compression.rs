@@ -13,7 +13,7 @@ use std::io::{self, Read, Write as _};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tonic::Status;
-use vicinal_gate::{Answer, Metered};
+use vicinal_gate::{Answer, Metered, Peeked};
 
 const ENCODING: &str = "grpc-encoding";
 const ACCEPT_ENCODING: &str = "grpc-accept-encoding";
@@ -47,7 +47,7 @@ type Work<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 pub(crate) struct Unpacked(Source);
 
 enum Source {
-    Plain(Metered<Incoming>),
+    Plain(Metered<Peeked<Incoming>>),
     Packed(Work<Result<Option<(Bytes, Messages)>, Status>>),
     Ended,
 }
@@ -60,7 +60,7 @@ enum Encoding {
 
 /// The rest of a request whose messages may be compressed.
 struct Messages {
-    body: Metered<Incoming>,
+    body: Metered<Peeked<Incoming>>,
     encoding: Encoding,
     bytes_max: usize,
     arrived: BytesMut,
@@ -76,7 +76,7 @@ struct Packing {
 
 /// Has `method` answer a request whose messages have at most `bytes_max` bytes when unpacked.
 pub(crate) fn answer(
-    mut request: http::Request<Metered<Incoming>>,
+    mut request: http::Request<Metered<Peeked<Incoming>>>,
     bytes_max: usize,
     method: impl FnOnce(http::Request<Unpacked>) -> Answer,
 ) -> Answer {

@@ -74,6 +74,34 @@ async fn requests_beyond_the_limit_are_shed_and_health_and_operators_get_through
 }
 
 #[tokio::test]
+async fn a_flood_is_refused_unread_with_a_time_to_retry_until_there_is_room() {
+    let server = TestServer::start_with(|config| config.limits.max_requests = 1).await;
+    server.create("docs").await;
+    let count = |collection: &str| {
+        let request = v1::CountRequest { collection: collection.to_owned(), ..Default::default() };
+        let mut rows = server.rows();
+        async move { rows.count(request).await }
+    };
+    let open = open_call(&server.channel).await;
+    // The call takes the only place before a count can.
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    until(async || count("docs").await.err()).await;
+    let flood = tokio::task::JoinSet::from_iter((0..200).map(|_| count("docs"))).join_all().await;
+    let mut unread = 0;
+    for refusal in flood.into_iter().map(Result::unwrap_err) {
+        assert_eq!(refusal.code(), Code::ResourceExhausted, "{refusal}");
+        assert!(refusal.get_details_retry_info().is_some(), "{refusal}");
+        unread += usize::from(refusal.message() == "the server is overloaded");
+    }
+    assert!(unread > 0, "each was read");
+    refused(count("other").await, Code::ResourceExhausted, "limits.max_requests");
+    open.send.send(v1::StatsRequest {}).await.expect("a server that listens");
+    drop(open.send);
+    open.answer.await.expect("no panic").expect("the first call is answered");
+    until(async || count("docs").await.ok()).await;
+}
+
+#[tokio::test]
 async fn a_message_that_does_not_arrive_is_given_up() {
     let server = TestServer::start_with(|config| config.limits.receive_timeout_ms = 50).await;
     let open = open_call(&server.channel).await;

@@ -2,6 +2,7 @@
 
 use crate::ended::micros;
 use crate::record::{Facts, Record};
+use crate::rpc::Rpc;
 use crate::windows::{add_rpc, note_latency};
 use std::time::Duration;
 use tonic::Code;
@@ -52,12 +53,7 @@ impl Tally {
         if record.forwarded.is_some() {
             return;
         }
-        let name = record.rpc.name();
-        let at = self.rpcs.binary_search_by(|of| of.rpc.as_str().cmp(name)).unwrap_or_else(|at| {
-            self.rpcs.insert(at, RpcWindow { rpc: name.to_owned(), ..RpcWindow::default() });
-            at
-        });
-        let rpc = &mut self.rpcs[at];
+        let rpc = self.of(record.rpc);
         // Refusals are quick, and would hide the wait of those who are answered.
         if facts.is_shed {
             rpc.requests += 1;
@@ -76,6 +72,22 @@ impl Tally {
         if let Some(habits) = habits(record, facts) {
             self.workload.clients.entry(record.remote.address.ip()).or_default().add(&habits);
         }
+    }
+
+    pub(super) fn note_unread(&mut self, rpc: Rpc) {
+        self.shed += 1;
+        let window = self.of(rpc);
+        window.requests += 1;
+        window.errors += 1;
+    }
+
+    fn of(&mut self, rpc: Rpc) -> &mut RpcWindow {
+        let name = rpc.name();
+        let at = self.rpcs.binary_search_by(|of| of.rpc.as_str().cmp(name)).unwrap_or_else(|at| {
+            self.rpcs.insert(at, RpcWindow { rpc: name.to_owned(), ..RpcWindow::default() });
+            at
+        });
+        &mut self.rpcs[at]
     }
 
     /// Adds a search of this node's replicas.

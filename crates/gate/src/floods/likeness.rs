@@ -1,0 +1,96 @@
+//! Tells which gRPC requests are alike, without decoding them.
+
+use crate::rpc::Rpc;
+use crate::shapes::{Shape, Shapes, Value};
+use crate::timeout::grpc_timeout;
+use bytes::Buf as _;
+use http::HeaderMap;
+use http::header::AUTHORIZATION;
+use std::hash::{BuildHasher as _, RandomState};
+use std::time::Duration;
+use vicinal_transport::Remote;
+
+/// Hashes a request's RPC, credentials, database, collection, and the magnitude of its time.
+pub(super) struct Likeness {
+    /// By the number of the RPC. Only those that wait in queues have them.
+    numbers: Vec<Option<Numbers>>,
+    /// Its secret keeps a caller from choosing the hash of another.
+    hasher: RandomState,
+}
+
+/// The numbers of a request's fields.
+#[derive(Clone, Copy)]
+struct Numbers {
+    database: u32,
+    collection: u32,
+    options: u32,
+    /// Within the options.
+    timeout_ms: u32,
+}
+
+impl Likeness {
+    pub(super) fn new() -> Self {
+        let shapes = Shapes::new(vicinal_api::DESCRIPTORS, &[]);
+        let numbers = |rpc: Rpc| {
+            let may_flood = rpc.is_ours() && !rpc.is_stream() && !rpc.is_for_operators();
+            Numbers::of(&shapes, shapes.request(rpc.name()).filter(|_| may_flood)?)
+        };
+        Self { numbers: Rpc::all().map(numbers).collect(), hasher: RandomState::new() }
+    }
+
+    /// Whether requests of this RPC can be alike.
+    pub(super) fn knows(&self, rpc: Rpc) -> bool {
+        self.numbers[rpc.number()].is_some()
+    }
+
+    /// None unless `body` has the whole message, without compression.
+    pub(super) fn of(
+        &self,
+        rpc: Rpc,
+        remote: &Remote,
+        headers: &HeaderMap,
+        body: &[u8],
+    ) -> Option<u64> {
+        let numbers = self.numbers[rpc.number()]?;
+        let (&[0, len @ ..], mut message) = body.split_first_chunk::<5>()? else { return None };
+        if usize::try_from((&len[..]).get_u32()).ok()? != message.len() {
+            return None;
+        }
+        let (mut database, mut collection, mut timeout_ms) = (&[][..], &[][..], 0);
+        while !message.is_empty() {
+            match Value::next(&mut message)? {
+                (number, Value::Bytes(name)) if number == numbers.database => database = name,
+                (number, Value::Bytes(name)) if number == numbers.collection => collection = name,
+                (number, Value::Bytes(options)) if number == numbers.options => {
+                    timeout_ms = numbers.timeout_ms(options);
+                }
+                _ => {}
+            }
+        }
+        let option = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms));
+        let time = [grpc_timeout(headers).ok()?, option].into_iter().flatten().min();
+        let time = time.map(|time| time.as_micros().checked_ilog2());
+        let caller = (headers.get(AUTHORIZATION), remote.certificate.as_ref().map(|of| &of.names));
+        Some(self.hasher.hash_one((rpc, caller, database, collection, time)))
+    }
+}
+
+impl Numbers {
+    fn of(shapes: &Shapes, request: Shape) -> Option<Self> {
+        let (options, inside) = shapes.field(request, "options")?;
+        Some(Self {
+            database: shapes.field(request, "database")?.0,
+            collection: shapes.field(request, "collection")?.0,
+            options,
+            timeout_ms: shapes.field(inside?, "timeout_ms")?.0,
+        })
+    }
+
+    fn timeout_ms(self, mut options: &[u8]) -> u64 {
+        let of_field = |field| match field {
+            (number, Value::Varint(value)) if number == self.timeout_ms => Some(value),
+            _ => None,
+        };
+        std::iter::from_fn(|| Value::next(&mut options)).find_map(of_field).unwrap_or(0)
+    }
+}
