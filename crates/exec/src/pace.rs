@@ -34,6 +34,7 @@ pub struct Pace {
     since: Instant,
     last: Instant,
     refused: Option<Instant>,
+    standing_share: f64,
     /// Fading sums of the work done, and of the seconds that it took.
     work: f64,
     seconds: f64,
@@ -64,7 +65,14 @@ pub struct TooLate {
 impl Pace {
     /// For a queue that gets its first request.
     pub fn new(now: Instant) -> Self {
-        Self { since: now, last: now, refused: None, work: 0.0, seconds: 0.0 }
+        let standing_share = STANDING_SHARE;
+        Self { since: now, last: now, refused: None, standing_share, work: 0.0, seconds: 0.0 }
+    }
+
+    /// For requests that are served together, such as writes that share a sync. Their wait is all of
+    /// their time, and a shorter queue would answer fewer. So they may always wait as in a burst.
+    pub fn of_batches(now: Instant) -> Self {
+        Self { standing_share: BURST_SHARE, ..Self::new(now) }
     }
 
     /// Notes that work begins after a pause. The pause says nothing about the pace.
@@ -76,7 +84,7 @@ impl Pace {
     /// were at work.
     pub fn begin(&mut self, now: Instant) {
         if !self.is_overloaded(now) {
-            *self = Self::new(now);
+            *self = Self { standing_share: self.standing_share, ..Self::new(now) };
         }
     }
 
@@ -117,7 +125,8 @@ impl Pace {
             return Ok(());
         }
         let is_standing = now.saturating_duration_since(self.since) > time_left;
-        let patience = time_left.mul_f64(if is_standing { STANDING_SHARE } else { BURST_SHARE });
+        let patience =
+            time_left.mul_f64(if is_standing { self.standing_share } else { BURST_SHARE });
         let waited = now.saturating_duration_since(ahead.since);
         if waited <= time_left.mul_f64(PROOF_SHARE) && !self.is_overloaded(now) {
             return Ok(());

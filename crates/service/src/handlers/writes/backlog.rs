@@ -53,7 +53,7 @@ impl Backlog {
         let (now, work) = (self.clock.now(), WRITE_BYTES + bytes);
         let mut queues = self.queues.lock();
         let queue = queues.entry(collection).or_insert_with(|| Queue {
-            pace: Pace::new(now),
+            pace: Pace::of_batches(now),
             came: BTreeMap::new(),
             next: 0,
             work: 0,
@@ -85,6 +85,23 @@ mod tests {
     use super::*;
     use std::time::Duration;
     use vicinal_types::TestClock;
+
+    #[test]
+    fn a_slow_disk_is_no_overload_while_writes_are_in_time() {
+        let (clock, ms) = (Arc::new(TestClock::default()), Duration::from_millis(1));
+        let backlog = Backlog::new(clock.clone());
+        let mut waiting = std::collections::VecDeque::new();
+        // Each write takes 200 of its 400 ms, however many there are.
+        for number in 0..1_000 {
+            let cancel = Cancel::new(clock.clone(), Some(clock.now() + 400 * ms));
+            let counted = backlog.enter(CollectionId(1), 0, &cancel);
+            // The first ones to end are all that is known of the pace, and they seem slow.
+            assert!(counted.is_ok() || number < 100, "write {number}");
+            waiting.push_back(counted);
+            clock.advance(10 * ms);
+            waiting.drain(..waiting.len().saturating_sub(19));
+        }
+    }
 
     #[test]
     fn a_slow_collection_refuses_its_own_writes_only() {
