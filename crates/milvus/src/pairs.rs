@@ -1,6 +1,20 @@
 //! Lists of keys and values, in which Milvus sends all parameters.
 
+use crate::failure::{Failure, Outcome};
 use crate::proto::common::KeyValuePair;
+
+/// Each property that a request sets or deletes is compared with all that are stored.
+const PROPERTIES_MAX: usize = 1_024;
+
+/// Refuses a request that sets or deletes too many properties.
+pub(crate) fn check_count(count: usize) -> Outcome<()> {
+    if count <= PROPERTIES_MAX {
+        return Ok(());
+    }
+    Err(Failure::invalid(format!(
+        "the request has {count} properties, the limit is {PROPERTIES_MAX}"
+    )))
+}
 
 pub(crate) fn get<'a>(pairs: &'a [KeyValuePair], key: &str) -> Option<&'a str> {
     pairs.iter().find(|pair| pair.key == key).map(|pair| pair.value.as_str())

@@ -73,7 +73,7 @@ pub(crate) use tenants::{key_in, key_of, keyed, keys_out, list_tenants_in, names
 pub(crate) use texts::{analysis_out, text_index_in};
 pub(crate) use tiers::{level_out, tier_stats_out, tiering_of, verification_out, warmed_out};
 pub(crate) use trees::{
-    TreesIn, explained_tree_in, has_trees, is_tree, plain_pages, reads_other_tenants, tree_in,
-    trees_in,
+    TreesIn, check_stage_count, explained_tree_in, has_trees, is_tree, plain_pages,
+    reads_other_tenants, tree_in, trees_in,
 };
 pub(crate) use trials::{trial_in, trial_out};

@@ -118,6 +118,7 @@ impl Router {
     ) -> Result<A> {
         let target = (method.target)(&request);
         convert::consistency_in(target.options)?;
+        target.trees.iter().try_for_each(convert::check_stage_count)?;
         call.note_filter(target.filter);
         let cancel = self.cancel(method.kind, call, target.options);
         if method.kind != Kind::Figures {

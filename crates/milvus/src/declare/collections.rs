@@ -232,6 +232,7 @@ fn drafted(
     };
     let zone =
         pair(properties::TIMEZONE, pairs::get(database, properties::TIMEZONE).unwrap_or("UTC"));
+    pairs::check_count(request.properties.len())?;
     for property in [zone].into_iter().chain(request.properties.iter().cloned()) {
         pairs::set(&mut notes.properties, property);
     }

@@ -15,6 +15,7 @@ use vicinal_types::ErrorKind;
 pub(crate) async fn create(cx: &Context, request: CreateDatabaseRequest) -> Outcome<()> {
     let CreateDatabaseRequest { db_name, properties } = request;
     names::check_database(&db_name)?;
+    pairs::check_count(properties.len())?;
     check_zone(&properties)?;
     let notes = notes::encode(&DatabaseNotes { created: cx.timestamp(), properties });
     match cx.native.create_database_with_notes(db_name.clone(), notes).await {
@@ -27,6 +28,7 @@ pub(crate) async fn create(cx: &Context, request: CreateDatabaseRequest) -> Outc
 
 pub(crate) async fn alter(cx: &Context, request: AlterDatabaseRequest) -> Outcome<()> {
     let AlterDatabaseRequest { db_name, properties, delete_keys } = request;
+    pairs::check_count(properties.len() + delete_keys.len())?;
     if properties.is_empty() && delete_keys.is_empty() {
         return Err(Failure::invalid(
             "alter database with empty properties and delete keys, expected to set either properties or delete keys",

@@ -38,6 +38,7 @@ pub(crate) async fn alter_schema(
 }
 
 pub(crate) async fn alter_field(cx: &Context, request: AlterCollectionFieldRequest) -> Outcome<()> {
+    pairs::check_count(request.properties.len() + request.delete_keys.len())?;
     let decide = |view: &View, draft: &mut Draft| {
         let mut all = draft.notes.fields.iter_mut();
         let field = all.find(|field| field.name == request.field_name);

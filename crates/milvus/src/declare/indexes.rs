@@ -31,6 +31,7 @@ pub(crate) async fn create(cx: &Context, request: CreateIndexRequest) -> Outcome
 pub(crate) async fn alter(cx: &Context, request: AlterIndexRequest) -> Outcome<()> {
     let AlterIndexRequest { db_name, collection_name, index_name, extra_params, delete_keys } =
         &request;
+    pairs::check_count(extra_params.len() + delete_keys.len())?;
     let mut keys = extra_params.iter().map(|param| &param.key).chain(delete_keys);
     if let Some(key) = keys.find(|key| !SWITCHES.contains(&key.as_str()) && *key != "warmup") {
         return Err(Failure::invalid(format!("{key} is not a configable index property")));

@@ -23,6 +23,7 @@ const COLLECTION_LOADED: Code = Code::Other(104);
 
 pub(crate) async fn alter(cx: &Context, request: AlterCollectionRequest) -> Outcome<()> {
     let AlterCollectionRequest { db_name, collection_name, properties, delete_keys } = &request;
+    pairs::check_count(properties.len() + delete_keys.len())?;
     if properties.is_empty() == delete_keys.is_empty() {
         return Err(Failure::invalid(if properties.is_empty() {
             "no properties or delete keys provided"

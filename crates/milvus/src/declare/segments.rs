@@ -13,13 +13,14 @@ use crate::proto::milvus::*;
 use crate::proto::schema::LongArray;
 use crate::timestamps;
 use crate::view::View;
+use std::collections::BTreeSet;
 use vicinal_api::v1;
 use vicinal_types::ErrorKind;
 
 pub(crate) async fn flush(cx: &Context, request: FlushRequest) -> Outcome<FlushResponse> {
     let db_name = cx.database(&request.db_name).to_owned();
     let mut answer = FlushResponse { db_name, ..Default::default() };
-    for name in request.collection_names {
+    for name in BTreeSet::from_iter(request.collection_names) {
         let (view, now) = (cx.fresh_view(&request.db_name, &name).await?, cx.timestamp());
         seal(cx, view.database(), view.name()).await?;
         // These are the segments that the client should wait for.
@@ -43,12 +44,17 @@ pub(crate) async fn flush_all(cx: &Context, request: FlushAllRequest) -> Outcome
     } else if targets.is_empty() {
         targets.push(whole(request.db_name));
     }
-    for FlushAllTarget { db_name, collection_names } in targets {
-        let database = cx.find_database(&db_name)?;
-        for name in &collection_names {
+    // A target may be named many times. None stands for all collections of the database.
+    let mut distinct = BTreeSet::new();
+    for FlushAllTarget { db_name, collection_names } in &targets {
+        let names = collection_names.iter().map(Some);
+        let names = names.chain(collection_names.is_empty().then_some(None));
+        distinct.extend(names.map(|name| (cx.database(db_name), name)));
+    }
+    for (db_name, name) in distinct {
+        let database = cx.find_database(db_name)?;
+        if let Some(name) = name {
             seal(cx, &database.name, name).await?;
-        }
-        if !collection_names.is_empty() {
             continue;
         }
         for collection in cx.native.collections(&database.name) {

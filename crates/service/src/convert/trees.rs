@@ -82,6 +82,17 @@ pub(crate) fn tree_in(collection: &Collection, mut request: v1::SearchRequest) -
     Ok(parsed)
 }
 
+/// Refuses a tree of too many stages. Call this before the request is copied.
+pub(crate) fn check_stage_count(tree: &v1::Query) -> Result<()> {
+    fn count(stage: &v1::Query) -> usize {
+        1 + stage.inputs.iter().map(count).sum::<usize>()
+    }
+    if count(tree) > limits::STAGES_MAX {
+        return Err(Error::invalid(format!("a tree has at most {} stages", limits::STAGES_MAX)));
+    }
+    Ok(())
+}
+
 /// Parses a search for many.
 pub(crate) fn trees_in(
     collection: &Collection,

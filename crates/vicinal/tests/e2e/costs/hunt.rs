@@ -16,6 +16,13 @@ use vicinal_milvus::Undecoded;
 const SAMPLE_EVERY: usize = 41;
 const USUAL_BYTES: usize = 192 << 10;
 
+/// Every sample has the requests of these paths whose names begin so. They are among the costliest.
+const ALWAYS: [(&str, &str); 3] = [
+    ("Search/Explain", "search.query.inputs empty"),
+    ("MilvusService/AlterCollection", ""),
+    ("MilvusService/FlushAll", "flush_targets empty"),
+];
+
 /// A request may raise the server's memory by a base and by a multiple of its size, up to a ceiling.
 const BASE_BYTES: u64 = 48 << 20;
 const BYTES_PER_BYTE: u64 = 400;
@@ -35,9 +42,13 @@ fn hunt(small: &Small, all: &[Grown], send: impl Fn(&str, Vec<u8>) -> Result<(),
     let size = setting("VICINAL_HUNT_BYTES", USUAL_BYTES);
     let (mut findings, mut most) = (Vec::new(), (0, String::new()));
     let say = |line: &str| writeln!(std::io::stderr(), "{line}").expect("somebody reads it");
-    for Grown { path, name, make } in
-        all.iter().skip(setting("PROPTEST_RNG_SEED", 0) % every).step_by(every)
-    {
+    let first = setting("PROPTEST_RNG_SEED", 0) % every;
+    let is_taken = |(at, of): &(usize, &Grown)| {
+        let is_named =
+            |(path, name): &(&str, &str)| of.path.ends_with(path) && of.name.starts_with(name);
+        at % every == first || ALWAYS.iter().any(is_named)
+    };
+    for (_, Grown { path, name, make }) in all.iter().enumerate().filter(is_taken) {
         small.declare();
         let request = make(size);
         let len = u32::try_from(request.len()).expect("a message");
