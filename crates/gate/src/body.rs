@@ -7,6 +7,7 @@
 use crate::record::Record;
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
+use std::ops::RangeInclusive;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -23,6 +24,13 @@ pub type Response = http::Response<tonic::body::Body>;
 /// A request of up to so many bytes is not refused to keep memory free.
 const SMALL_BYTES_MAX: usize = 64 << 10;
 
+/// Bytes that decoding one message may build, beyond copies of its own: one to four million strings.
+const BUILT_BYTES: RangeInclusive<usize> = 32 << 20..=128 << 20;
+
+/// Within those bounds it is this part of the memory. Lists that grow by doubling take three times
+/// their size on the way, and a handler may copy them.
+const BUILT_ONE_IN: usize = 16;
+
 /// When a request that found no room may come again. Large ones take about this long.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(200);
 
@@ -32,18 +40,25 @@ pub(crate) struct Budget {
     bytes_max: usize,
     /// What large requests may take together. One alone may take more.
     shared_bytes_max: usize,
+    built_bytes_max: usize,
 }
 
 impl Budget {
     /// A budget of `bytes_max`.
     pub(crate) fn new(bytes_max: usize) -> Self {
-        Self { bytes: AtomicUsize::new(0), bytes_max, shared_bytes_max: bytes_max }
+        let built_bytes_max = *BUILT_BYTES.end();
+        Self { bytes: AtomicUsize::new(0), bytes_max, shared_bytes_max: bytes_max, built_bytes_max }
     }
 
     /// The same budget on a node with so much memory.
     pub(crate) fn within(self, memory_bytes: u64) -> Self {
-        let quarter = usize::try_from(memory_bytes / 4).unwrap_or(usize::MAX);
-        Self { shared_bytes_max: self.bytes_max.min(quarter), ..self }
+        let memory_bytes = usize::try_from(memory_bytes).unwrap_or(usize::MAX);
+        let built_bytes = memory_bytes / BUILT_ONE_IN;
+        Self {
+            shared_bytes_max: self.bytes_max.min(memory_bytes / 4),
+            built_bytes_max: built_bytes.clamp(*BUILT_BYTES.start(), *BUILT_BYTES.end()),
+            ..self
+        }
     }
 
     /// Bytes of request messages in memory.
@@ -80,6 +95,11 @@ impl Charge {
     /// Says whether that is new.
     pub(crate) fn set_aside(&self) -> bool {
         !self.is_aside.swap(true, Ordering::Relaxed)
+    }
+
+    /// The most that one message may build.
+    pub(crate) fn built_bytes_max(&self) -> usize {
+        self.budget.built_bytes_max
     }
 
     /// Charges what is built from the message. Quotas do not count it.
@@ -287,6 +307,12 @@ mod tests {
         drop(first);
         drop(second);
         assert_eq!(budget.bytes.load(Ordering::Relaxed), 0);
+    }
+
+    #[test]
+    fn a_message_may_build_less_on_a_small_node() {
+        let of_node = |mib: u64| Budget::new(1 << 30).within(mib << 20).built_bytes_max >> 20;
+        assert_eq!([64, 768, 2_048, 65_536].map(of_node), [32, 48, 128, 128]);
     }
 
     #[test]

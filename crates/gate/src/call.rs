@@ -23,9 +23,6 @@ use vicinal_types::{Cancel, Clock, Error, NodeId, Phase, Result, ShardId, check_
 /// The requests to other nodes that a record keeps. A read that waits for a leader makes many.
 pub const ATTEMPTS_MAX: usize = 32;
 
-/// Bytes that decoding one message may build, beyond copies of its own. That is four million strings.
-const BUILT_BYTES_MAX: usize = 128 << 20;
-
 /// A shorter message builds less than a megabyte, and is not looked at.
 const UNWEIGHED_BYTES_MAX: usize = 2 << 10;
 
@@ -334,9 +331,10 @@ impl Call {
     /// # Errors
     /// As [`weigh`](Self::weigh).
     pub fn build(&self, bytes: usize) -> Result<()> {
-        if bytes > BUILT_BYTES_MAX {
+        let bytes_max = self.context.charge.built_bytes_max();
+        if bytes > bytes_max {
             return Err(Error::invalid(format!(
-                "the request has so many parts that they would take {bytes} bytes of memory, the limit is {BUILT_BYTES_MAX}; send less at once"
+                "the request has so many parts that they would take {bytes} bytes of memory, the limit is {bytes_max}; send less at once"
             )));
         }
         self.context.charge.build(bytes)

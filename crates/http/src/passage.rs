@@ -161,9 +161,11 @@ async fn serve(
         call.step_aside().await;
     }
     let extra_bytes = if errand.is_dynamic { value_count(&text)? * VALUE_BYTES } else { 0 };
-    body.charge(extra_bytes)?;
+    // Half of it stays as the typed message, and counts against what this node lets a request build.
+    call.build(extra_bytes / 2)?;
+    body.charge(extra_bytes / 2)?;
     let work = (errand.begin)(call, text);
-    body.refund(extra_bytes);
+    body.refund(extra_bytes / 2);
     Ok(match work?.await? {
         Reply::Json { text, has_vectors } => {
             let compresses = !has_vectors && reply::accepts_gzip(&parts.headers);
