@@ -4,7 +4,7 @@
 # times what it answers. It needs root or systemd, and makes its own data.
 #
 #   benches/overload.sh [--kinds cheap,costly,writes] [--connections 64,5000] [--deadlines 0.2,1]
-#                       [--loads 0.7,2,10] [--seconds 10] [--cores 0.2] [--plot FILE.svg]
+#                       [--loads 0.7,2,10] [--seconds 10] [--cores 0.2] [--nodes 1] [--plot FILE.svg]
 #
 # VICINAL names another server than target/dist/vicinal, and CLIENT another program for the load.
 set -euo pipefail
