@@ -14,6 +14,10 @@ use vicinal_types::{Clock as _, SystemClock};
 /// The timeout for any step, generous enough for a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 
+/// The timeout for a state that a server may reach in the background. Beside two busy threads on its
+/// core, one of nice 19 gets 15 parts in 2,063. So two seconds of its work take nearly five minutes.
+const BACKGROUND_PATIENCE: Duration = Duration::from_secs(300);
+
 /// The polling interval.
 pub(crate) const POLL: Duration = Duration::from_millis(5);
 
@@ -53,7 +57,7 @@ pub(crate) fn until<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
             return found;
         }
         let waited = SystemClock.now().saturating_duration_since(started);
-        assert!(waited < PATIENCE, "{what} did not come about in {waited:?}");
+        assert!(waited < BACKGROUND_PATIENCE, "{what} did not come about in {waited:?}");
         std::thread::park_timeout(POLL);
     }
 }
