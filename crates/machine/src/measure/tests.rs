@@ -34,7 +34,8 @@ fn figures_of_this_machine_are_in_order() {
     let line_in_a_row = 64.0 * memory.sequential_byte_nanos;
     let line_scattered = memory.scattered.nanos(64.0);
     assert!(line_in_a_row < line_scattered, "{memory:?}");
-    assert!(line_scattered < memory.dependent_nanos, "{memory:?}");
+    // The two are near each other, and are timed one after the other.
+    assert!(line_scattered < memory.dependent_nanos || measured.is_disturbed(), "{measured:?}");
     // The pool has only one thread here. On a busy machine it may wait long for a core.
     let alone = memory.sequential_byte_nanos;
     let most = if measured.is_disturbed() { f64::INFINITY } else { alone * 4.0 };
