@@ -20,6 +20,11 @@ CARGO_TEST = ["cargo", "test", "--workspace", "--locked"]
 SLOW_SECONDS = 10.0
 TIMED = re.compile(r"^test (.+?) \.\.\. (?:ok|FAILED) <([0-9.]+)s>$", re.MULTILINE)
 SUMMARY = re.compile(r"^test result: .*$", re.MULTILINE)
+# A server builds and merges at a low priority, which would leave it no time beside other tests. In a
+# process that starts at the lowest priority, all threads are equal.
+LOWEST_PRIORITY = ["nice", "-n", "19"]
+# The program that tests those priorities. It starts a little lower than usual, as a server may.
+PRIORITY_OF = {"vicinal_exec": ["nice", "-n", "3"]}
 CORES = len(os.sched_getaffinity(0)) if sys.platform == "linux" else os.cpu_count() or 1
 
 
@@ -60,13 +65,14 @@ def build() -> tuple[list[Program], Path]:
     programs = [
         Program(
             f"{m['target']['name']} ({m['target']['kind'][0]})",
-            [m["executable"], *flags],
+            [*PRIORITY_OF.get(m["target"]["name"], LOWEST_PRIORITY), m["executable"], *flags],
             Path(m["manifest_path"]).parent,
             {"RUSTC_BOOTSTRAP": "1"},
         )
         for m in tests
     ]
-    programs.append(Program("examples in docs", [*CARGO_TEST, "--doc", "--no-fail-fast"], Path(), {}))
+    examples = [*LOWEST_PRIORITY, *CARGO_TEST, "--doc", "--no-fail-fast"]
+    programs.append(Program("examples in docs", examples, Path(), {}))
     return programs, Path(tests[0]["executable"]).parents[1]
 
 
@@ -117,7 +123,7 @@ def run_all(programs: list[Program], seeds: dict[str, str], times_file: Path) ->
 def repeat(programs: list[Program], rounds: int, times_file: Path) -> bool:
     """Runs all tests with new seeds, beside a process that keeps one core busy."""
     spin = f"import os\nwhile os.getppid() == {os.getpid()}: sum(range(100_000))"
-    with subprocess.Popen([sys.executable, "-c", spin]) as busy:
+    with subprocess.Popen([*LOWEST_PRIORITY, sys.executable, "-c", spin]) as busy:
         try:
             for number in range(1, rounds + 1):
                 seed = str(random.randrange(1 << 32))

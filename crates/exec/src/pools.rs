@@ -7,7 +7,7 @@ use crate::topology::{NumaNode, Topology};
 use crate::units::Units;
 use core_affinity::CoreId;
 use rayon::{ThreadPool, ThreadPoolBuilder};
-use rustix::process::setpriority_process;
+use rustix::process::{getpid, getpriority_process, setpriority_process};
 use rustix::thread::gettid;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -386,9 +386,13 @@ pub(crate) fn own_cores() -> Vec<usize> {
     (0..rustix::thread::CpuSet::MAX_CPU).filter(|&core| set.is_set(core)).collect()
 }
 
-/// Unlike POSIX, Linux keeps a nice value per thread.
+/// Makes the calling thread that much nicer than the main thread, up to Linux's highest value.
+///
+/// Unlike POSIX, Linux keeps a nice value per thread. A fixed value would put builds before searches
+/// in a process that was started nice.
 pub(crate) fn be_nice(nice: i32) {
-    if let Err(error) = setpriority_process(Some(gettid()), nice) {
+    let main = getpriority_process(Some(getpid()));
+    if let Err(error) = main.and_then(|main| setpriority_process(Some(gettid()), main + nice)) {
         tracing::warn!(%error, "a background thread could not lower its priority");
     }
 }

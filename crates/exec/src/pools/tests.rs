@@ -1,7 +1,6 @@
 //! Tests pools on this machine and on a synthetic topology.
 
 use super::*;
-use rustix::process::getpriority_process;
 use std::collections::BTreeSet;
 use std::sync::mpsc;
 
@@ -61,9 +60,10 @@ fn build_threads_are_nice_and_search_threads_are_not() {
     let pools = Pools::new(&Topology::detect(), &options).expect("threads");
     let nice = || getpriority_process(Some(gettid())).expect("Linux tells");
     let own = nice();
-    assert_eq!(pools.grow().broadcast(|_| nice()), [GROW_NICE; 2]);
-    assert_eq!(pools.build().broadcast(|_| nice()), [BUILD_NICE; 2]);
-    assert_eq!(pools.merge().broadcast(|_| nice()), [MERGE_NICE; 2]);
+    let nicer = |by: i32| [(own + by).min(19); 2];
+    assert_eq!(pools.grow().broadcast(|_| nice()), nicer(GROW_NICE));
+    assert_eq!(pools.build().broadcast(|_| nice()), nicer(BUILD_NICE));
+    assert_eq!(pools.merge().broadcast(|_| nice()), nicer(MERGE_NICE));
     assert!(pools.search(0).broadcast(|_| nice()).iter().all(|&nice| nice == own));
     assert_eq!(pools.pinned_threads(), 0);
 }

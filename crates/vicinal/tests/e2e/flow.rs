@@ -63,7 +63,8 @@ struct Desk {
 impl Desk {
     fn new() -> Self {
         let directory = tempfile::tempdir().expect("a directory");
-        let server = Setup::new(directory.path()).start();
+        // Segments are counted, and twenty seconds without writes would have them merged.
+        let server = Setup::new(directory.path()).with("FLUSH__COMPACTION", false).start();
         Self { server, directory }
     }
 
