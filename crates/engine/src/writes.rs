@@ -320,7 +320,7 @@ impl Engine {
                 Applied::Catalogue(..) => Err(Error::internal("a shard answered as the catalogue")),
             }));
         };
-        self.cluster().submit_noted((collection, group), command, journal, Box::new(reply));
+        self.cluster().submit_for((collection, group), command, (journal, cancel), Box::new(reply));
     }
 
     /// The collection's rows and bytes. Shards on other nodes count as they were last reported.

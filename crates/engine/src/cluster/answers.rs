@@ -17,8 +17,9 @@ impl Cluster {
             Err(error) => done(Err(error)),
             Ok(Call::Report(report)) => self.receive_report(from, *report, done),
             Ok(Call::WhichProcess) => done(Ok(to_json(&self.peers.processes.own))),
-            Ok(Call::Propose { group, command }) => {
-                self.lead(group, command, |verdict| done(Ok(to_json(&verdict))));
+            Ok(Call::Propose { group, within, command }) => {
+                let cancel = within.map(|time| self.within(time));
+                self.lead(group, command, cancel, |verdict| done(Ok(to_json(&verdict))));
             }
             Ok(Call::AwaitCatalogue { index }) => {
                 let groups = vec![(GroupId::CATALOGUE, Freshness::After(index))];

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_shard::Reply;
-use vicinal_types::{CollectionId, Error, GroupId, NodeId, Result};
+use vicinal_types::{Cancel, CollectionId, Error, GroupId, NodeId, Result};
 
 /// A living leader gets this long to apply a command. A delete by filter may read a large shard.
 const ANSWER_MAX: Duration = Duration::from_secs(120);
@@ -49,6 +49,7 @@ struct Pending {
     unknown: usize,
     last_failure: Option<Error>,
     journal: Option<Arc<Journal>>,
+    cancel: Option<Cancel>,
 }
 
 impl Forwarded {
@@ -117,15 +118,16 @@ impl Cluster {
         command: Bytes,
         done: Reply<Applied>,
     ) {
-        self.submit_noted(place, command, None, done);
+        self.submit_for(place, command, (None, None), done);
     }
 
-    /// Like [`submit`](Self::submit), and notes the attempts in a request's journal.
-    pub(crate) fn submit_noted(
+    /// Like [`submit`](Self::submit), for a request. Its journal gets the attempts, and its `Cancel`
+    /// ends the trial of a filter. Another node learns only the deadline.
+    pub(crate) fn submit_for(
         self: &Arc<Self>,
         (collection, group): (CollectionId, GroupId),
         command: Bytes,
-        journal: Option<Arc<Journal>>,
+        (journal, cancel): (Option<Arc<Journal>>, Option<Cancel>),
         done: Reply<Applied>,
     ) {
         let pending = Pending {
@@ -139,6 +141,7 @@ impl Cluster {
             unknown: 0,
             last_failure: None,
             journal,
+            cancel,
         };
         if let Some(id) = self.forwarded.add(pending) {
             self.push_on(id, None);
@@ -199,24 +202,26 @@ impl Cluster {
             // Another thread may have made this attempt meanwhile.
             (it.attempts == attempts).then(|| {
                 (it.attempts, it.asked, it.unknown) = (attempts + 1, Some(to), it.unknown + 1);
-                (it.group, it.command.clone(), it.journal.clone())
+                (it.group, it.command.clone(), it.journal.clone(), it.cancel.clone())
             })
         };
-        let Some((group, command, journal)) = self.forwarded.with(id, begin).flatten() else {
+        let Some((group, command, journal, cancel)) = self.forwarded.with(id, begin).flatten()
+        else {
             return;
         };
         journal.inspect(|journal| journal.note_attempt(group, to));
         let cluster = Arc::clone(self);
         let settle = move |verdict| cluster.settle(id, attempts + 1, verdict);
         if to == self.peers.own() {
-            return self.lead(group, command, settle);
+            return self.lead(group, command, cancel, settle);
         }
         metrics::counter!("vicinal_writes_forwarded_total").increment(1);
         let reply = move |answer: Result<Bytes>| {
             let verdict = answer.and_then(|bytes| from_json(&bytes));
             settle(verdict.unwrap_or_else(|error| Verdict::Unknown(error.into())));
         };
-        self.peers.call(to, &Call::Propose { group, command }, ANSWER_MAX, Box::new(reply));
+        let within = cancel.filter(|it| it.deadline().is_some()).map(|it| it.time_left());
+        self.peers.call(to, &Call::Propose { group, within, command }, ANSWER_MAX, Box::new(reply));
     }
 
     fn settle(self: &Arc<Self>, id: u64, attempt: usize, verdict: Verdict) {

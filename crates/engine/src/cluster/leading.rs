@@ -12,7 +12,7 @@ use vicinal_shard::WriteOutcome;
 use vicinal_shard::command::format::{self, Kind};
 use vicinal_shard::{Copies, Shard};
 use vicinal_types::{
-    Error, ErrorKind, GroupId, NodeId, Replication, Result, Scaling, ShardId, SlotRange,
+    Cancel, Error, ErrorKind, GroupId, NodeId, Replication, Result, Scaling, ShardId, SlotRange,
 };
 
 /// The outcome of a command that was applied.
@@ -56,11 +56,12 @@ pub(super) enum Verdict {
 }
 
 impl Cluster {
-    /// Proposes a command if this node leads its group.
+    /// Proposes a command if this node leads its group. `cancel` ends the trial of its filter.
     pub(super) fn lead(
         self: &Arc<Self>,
         group: GroupId,
         command: Bytes,
+        cancel: Option<Cancel>,
         done: impl FnOnce(Verdict) + Send + 'static,
     ) {
         let status = self.node.status(group).filter(|status| status.stopped.is_none());
@@ -82,7 +83,7 @@ impl Cluster {
             });
         }
         let (this, proposed) = (Arc::clone(self), command.clone());
-        self.catalogue.before_proposing(group, &command, None, move |ready| match ready {
+        self.catalogue.before_proposing(group, &command, cancel, move |ready| match ready {
             Ok(()) => this.propose(group, proposed, done),
             Err(error) => done(Verdict::Refused(error.into())),
         });

@@ -46,7 +46,7 @@ impl Steward {
         self.is_proposing.store(true, Ordering::Release);
         let is_proposing = Arc::clone(&self.is_proposing);
         let command = cluster.encode(&CatalogueCommand::Cluster(command), None);
-        cluster.lead(GroupId::CATALOGUE, command, move |verdict| {
+        cluster.lead(GroupId::CATALOGUE, command, None, move |verdict| {
             // After a failure the next round plans anew.
             tracing::debug!(?verdict, "the steward's change ended");
             is_proposing.store(false, Ordering::Release);

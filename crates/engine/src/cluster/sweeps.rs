@@ -87,12 +87,14 @@ impl Sweep {
         }
         let owner = tiers.next_owner(last.number);
         let command = CatalogueCommand::OwnStore { previous: last.number, owner: owner.clone() };
-        cluster.lead(GroupId::CATALOGUE, cluster.encode(&command, None), |verdict| match verdict {
-            Verdict::Applied(_) => self.then(move |sweep, cancel| sweep.ask(&owner, cancel)),
-            Verdict::Failed(failure)
-            | Verdict::Refused(failure)
-            | Verdict::Later(failure, _)
-            | Verdict::Unknown(failure) => self.end(Err(failure.into())),
+        cluster.lead(GroupId::CATALOGUE, cluster.encode(&command, None), None, |verdict| {
+            match verdict {
+                Verdict::Applied(_) => self.then(move |sweep, cancel| sweep.ask(&owner, cancel)),
+                Verdict::Failed(failure)
+                | Verdict::Refused(failure)
+                | Verdict::Later(failure, _)
+                | Verdict::Unknown(failure) => self.end(Err(failure.into())),
+            }
         });
     }
 

@@ -15,7 +15,7 @@ pub struct Terms {
     pub key: Option<KeyQuota>,
     /// Gets the times of the phases, the plan and the commands.
     pub journal: Option<Arc<Journal>>,
-    /// Ends the trial of a write's filter on a server without peers. The log takes no deadline.
+    /// Ends the trial of a write's filter. The log takes no deadline.
     pub write_cancel: Option<Cancel>,
 }
 

@@ -27,6 +27,9 @@ pub(crate) enum Call {
     /// Asks a leader to propose a command.
     Propose {
         group: GroupId,
+        /// The time that its caller has left, which ends the trial of its filter.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        within: Option<Duration>,
         #[serde(skip)]
         command: Bytes,
     },
@@ -167,13 +170,13 @@ mod tests {
 
     #[test]
     fn a_call_keeps_its_form_and_a_cut_one_is_refused() {
-        let call = Call::Propose { group: GroupId(7), command: "rows".into() };
+        let call = Call::Propose { group: GroupId(7), within: None, command: "rows".into() };
         let (lane, bytes) = encode_call(&call);
         assert_eq!(lane, CallLane::Entries);
         assert_eq!(&bytes[..], b"\x17\0\0\0{\"propose\":{\"group\":7}}rows");
         let decoded = decode_call(bytes.clone()).expect("a whole call");
         assert!(
-            matches!(decoded, Call::Propose { group: GroupId(7), command } if command == "rows")
+            matches!(decoded, Call::Propose { group: GroupId(7), within: None, command } if command == "rows")
         );
         for len in 0..bytes.len() - "rows".len() {
             assert!(decode_call(bytes.slice(..len)).is_err(), "{len} bytes");

@@ -4,8 +4,9 @@ use super::rig::{Cluster, until};
 use crate::fixture::{NAME, contents, delete, insert, options, range, sharded, upsert};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
-use vicinal_engine::{Consistency, Engine, FEATURE_LEVEL, verify};
-use vicinal_types::{CollectionSpec, ErrorKind, NodeId, Result};
+use vicinal_engine::{Consistency, Engine, FEATURE_LEVEL, RowFilter, Write, verify};
+use vicinal_filter::Expression;
+use vicinal_types::{Cancel, Clock as _, CollectionSpec, ErrorKind, NodeId, Result, SystemClock};
 
 fn leader(engine: &Engine) -> u64 {
     let mut leader = None;
@@ -44,6 +45,26 @@ fn any_node_takes_writes_and_the_others_go_on_without_the_leader() {
     assert_eq!(delete(&survivor, &[2]).expect("it waits for the next leader").deleted, 1);
     upsert(&survivor, &[3], 1).expect("a write");
     assert_eq!(strong(&cluster.start(lost)), [(1, 0), (3, 1)]);
+}
+
+#[test]
+fn the_leader_tries_a_filter_only_until_the_deadline_of_its_caller_on_any_node() {
+    let cluster = Cluster::of(3);
+    cluster.any().create_collection("", sharded(1), None).expect("a collection");
+    insert(&cluster.any(), &[1, 2, 4], 0).expect("a write");
+    let delete = |node, id: i64, time| {
+        let filter = Expression::parse(&format!("word matches '^word {id}'")).expect("a filter");
+        let cancel = Cancel::new(Arc::new(SystemClock), Some(SystemClock.now() + time));
+        let engine = cluster.node(node);
+        strong(&engine);
+        let collection = engine.collection("", NAME).expect("it is there").writing_until(cancel);
+        collection.write_blocking(Write::DeleteWhere(RowFilter::new(filter)), None)
+    };
+    for (node, id) in [(1, 1), (2, 2), (3, 4)] {
+        let error = delete(node, id, Duration::ZERO).expect_err("no time");
+        assert_eq!(error.kind(), ErrorKind::Deadline, "on node {node}: {error}");
+        assert_eq!(delete(node, id, Duration::from_secs(600)).expect("time enough").deleted, 1);
+    }
 }
 
 #[test]
