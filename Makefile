@@ -89,8 +89,9 @@ upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes ba
 crash: deps ## Crashes and fails at every disk call, prints the counts, looks for bugs planted on purpose
 	VICINAL_CRASH_EVERY=1 $(TESTS) --workspace --test engine -- --nocapture crash::points crash::failures crash::planted
 
-hunt: deps ## Grows every field of every request, and bounds the server's memory and time: BYTES= BINARY=
-	VICINAL_HUNT_EVERY=1 VICINAL_HUNT_BYTES=$(BYTES) $(TESTS) --workspace --test e2e -- --nocapture costs::hunt
+hunt: deps ## Grows every field of every request, and bounds the server's memory and time: BYTES= EVERY= BINARY=
+	VICINAL_HUNT_EVERY=$(or $(EVERY),1) VICINAL_HUNT_BYTES=$(BYTES) $(TESTS) --workspace --test e2e -- \
+		--nocapture --test-threads=1 costs::hunt
 
 SIMULATED := $(if $(or $(FAR),$(filter engine,$(ONLY))),,--test cluster-tests) $(if $(filter cluster,$(ONLY)),,--test engine)
 

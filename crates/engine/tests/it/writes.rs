@@ -4,6 +4,7 @@ mod conditions;
 mod errors;
 mod history;
 mod layouts;
+mod long_replays;
 mod long_texts;
 mod retries;
 mod ttl;

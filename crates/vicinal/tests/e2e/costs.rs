@@ -3,6 +3,7 @@
 mod grown_json;
 mod grown_protobuf;
 mod hunt;
+mod neighbour;
 mod patterns;
 mod strangers;
 
@@ -10,7 +11,7 @@ use crate::process::{Server, Setup, Starting};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::{Value, json};
 use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 use tempfile::TempDir;
 
@@ -60,20 +61,8 @@ impl Small {
         self.send("POST", &format!("/v1/collections/c/{verb}"), body.to_string().as_bytes())
     }
 
-    /// The status is 0 if the connection ends without an answer.
     fn send(&self, method: &str, path: &str, body: &[u8]) -> (u16, String) {
-        let head = format!(
-            "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nAccept: application/json, text/event-stream\r\nConnect-Timeout-Ms: 60000\r\nContent-Length: {}\r\n\r\n",
-            body.len()
-        );
-        let mut answer = Vec::new();
-        let _is_whole = TcpStream::connect(self.server.http_address()).and_then(|mut stream| {
-            stream.write_all(head.as_bytes()).and_then(|()| stream.write_all(body))?;
-            stream.read_to_end(&mut answer)
-        });
-        let answer = String::from_utf8_lossy(&answer);
-        let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
-        (status.unwrap_or(0), answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
+        send(self.server.http_address(), method, path, body)
     }
 
     fn figures(&self, file: &str) -> String {
@@ -101,4 +90,20 @@ impl Small {
         let outcome = work();
         (outcome, self.peak_bytes().saturating_sub(bytes), self.cpu_time().saturating_sub(time))
     }
+}
+
+/// The status is 0 if the connection ends without an answer.
+fn send(address: SocketAddr, method: &str, path: &str, body: &[u8]) -> (u16, String) {
+    let head = format!(
+        "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nAccept: application/json, text/event-stream\r\nConnect-Timeout-Ms: 60000\r\nContent-Length: {}\r\n\r\n",
+        body.len()
+    );
+    let mut answer = Vec::new();
+    let _is_whole = TcpStream::connect(address).and_then(|mut stream| {
+        stream.write_all(head.as_bytes()).and_then(|()| stream.write_all(body))?;
+        stream.read_to_end(&mut answer)
+    });
+    let answer = String::from_utf8_lossy(&answer);
+    let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
+    (status.unwrap_or(0), answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
 }

@@ -4,6 +4,7 @@
 //! `make test` takes a sample, and `make hunt` all of them.
 
 use super::grown_protobuf::{self, Grown};
+use super::neighbour::Neighbour;
 use super::{Small, grown_json};
 use serde_json::Value;
 use std::io::Write as _;
@@ -41,6 +42,8 @@ fn hunt(small: &Small, all: &[Grown], send: impl Fn(&str, Vec<u8>) -> Result<(),
     let every = setting("VICINAL_HUNT_EVERY", SAMPLE_EVERY).max(1);
     let size = setting("VICINAL_HUNT_BYTES", USUAL_BYTES);
     let (mut findings, mut most) = (Vec::new(), (0, String::new()));
+    // Its times are figures to read, and mean nothing beside other tests.
+    let mut neighbour = std::env::var_os("VICINAL_HUNT_EVERY").map(|_| Neighbour::default());
     let say = |line: &str| writeln!(std::io::stderr(), "{line}").expect("somebody reads it");
     let first = setting("PROPTEST_RNG_SEED", 0) % every;
     let is_taken = |(at, of): &(usize, &Grown)| {
@@ -53,7 +56,12 @@ fn hunt(small: &Small, all: &[Grown], send: impl Fn(&str, Vec<u8>) -> Result<(),
         let request = make(size);
         let len = u32::try_from(request.len()).expect("a message");
         let (outcome, bytes, time) = small.cost(|| {
-            let outcome = send(path, request);
+            let outcome = match &mut neighbour {
+                Some(other) => {
+                    other.beside(small, &format!("{path} {name}"), || send(path, request))
+                }
+                None => send(path, request),
+            };
             assert_eq!(small.send("GET", "/healthz", b"").0, 200, "{path} {name} ended the server");
             outcome
         });
@@ -66,6 +74,7 @@ fn hunt(small: &Small, all: &[Grown], send: impl Fn(&str, Vec<u8>) -> Result<(),
         most = most.max((bytes, line));
     }
     say(&format!("one in {every} of {} requests; the most memory: {}", all.len(), most.1));
+    neighbour.map(Neighbour::report).inspect(|report| say(report));
     assert_eq!(findings, [""; 0]);
 }
 
