@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::time::Sleep;
 use tonic::Status;
 use vicinal_transport::status::status;
-use vicinal_types::Error;
+use vicinal_types::{Error, limits};
 
 /// A response from tonic.
 pub type Response = http::Response<tonic::body::Body>;
@@ -31,8 +31,24 @@ const BUILT_BYTES: RangeInclusive<usize> = 32 << 20..=128 << 20;
 /// their size on the way, and a handler may copy them.
 const BUILT_ONE_IN: usize = 16;
 
+/// Bytes of one text in a request. Handlers and their errors copy a text about ten times.
+pub const TEXT_BYTES_MAX: usize = 4 * limits::STRING_BYTES_MAX;
+
 /// When a request that found no room may come again. Large ones take about this long.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(200);
+
+/// Refuses a text that is longer than any field can use. `place` says where it stands.
+///
+/// # Errors
+/// `Invalid` with the limit.
+pub fn check_text(bytes: usize, place: &str) -> Result<(), Error> {
+    if bytes <= TEXT_BYTES_MAX {
+        return Ok(());
+    }
+    Err(Error::invalid(format!(
+        "`{place}` has a text of more than {TEXT_BYTES_MAX} bytes, the limit of any text in a request; send a shorter one"
+    )))
+}
 
 /// The bytes of request messages in memory, and their limits.
 pub(crate) struct Budget {

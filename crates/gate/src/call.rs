@@ -2,12 +2,12 @@
 
 use crate::aside::LONG_BYTES;
 use crate::auth::{Auth, check_need};
-use crate::body::Charge;
+use crate::body::{Charge, check_text};
 use crate::ended::Attempt;
 use crate::forward_header::ForwardHeader;
 use crate::record::{Demand, Record};
 use crate::rpc::Rpc;
-use crate::shapes::{Shape, Shapes};
+use crate::shapes::{Shape, Shapes, Weight};
 use crate::turns::Turns;
 use bytes::Bytes;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -311,7 +311,7 @@ impl Call {
     /// Charges what a message will become, before it is decoded. A long one steps aside.
     ///
     /// # Errors
-    /// `Invalid` if it would build too much, and `Exhausted` if there is no room for that now.
+    /// `Invalid` if it would build too much or has too long a text, and `Exhausted` if there is no room for that now.
     pub async fn weigh(&self, shapes: &Shapes, shape: Shape, message: &[u8]) -> Result<()> {
         if message.len() <= UNWEIGHED_BYTES_MAX {
             return Ok(());
@@ -319,7 +319,9 @@ impl Call {
         if message.len() >= LONG_BYTES {
             self.step_aside().await;
         }
-        let bytes = shapes.built_bytes(shape, message);
+        let Weight { built_bytes: bytes, longest_text: (len, field) } =
+            shapes.weight(shape, message);
+        check_text(len, field)?;
         if bytes >= 4 * LONG_BYTES {
             self.step_aside().await;
         }

@@ -42,7 +42,7 @@ mod windows;
 pub use aside::LONG_BYTES;
 pub use audit::Audit;
 pub use auth::{Auth, AuthParts, Lease, Tokens};
-pub use body::{Metered, Response};
+pub use body::{Metered, Response, TEXT_BYTES_MAX, check_text};
 pub use call::{ATTEMPTS_MAX, Call, CancelOnDrop};
 pub use ended::{Attempt, Ended, WORK, micros, phases_out, plan_out};
 pub use forward_header::{ForwardHeader, TOOK_US};

@@ -43,7 +43,18 @@ struct Field {
     number: u32,
     /// Bytes of each occurrence, beyond those of the message that has the field.
     bytes: usize,
+    /// Whether it holds texts, or bytes for each of many rows.
+    is_text: bool,
     inside: Inside,
+}
+
+/// What a message will become.
+#[derive(Default)]
+pub(crate) struct Weight<'a> {
+    /// The bytes that decoding builds, beyond copies of the message's own.
+    pub(crate) built_bytes: usize,
+    /// The bytes of its longest text, and that field's name.
+    pub(crate) longest_text: (usize, &'a str),
 }
 
 #[derive(Clone, Copy)]
@@ -109,25 +120,34 @@ impl Shapes {
         ))
     }
 
-    /// The bytes that decoding builds, beyond copies of the message's own. A damaged message counts
-    /// up to its damage, where the decoder stops too.
-    pub fn built_bytes(&self, shape: Shape, message: &[u8]) -> usize {
-        let mut bytes = 0;
-        let _is_whole = self.walk(shape, message, DEPTH_MAX, &mut bytes);
-        bytes
+    /// A damaged message counts up to its damage, where the decoder stops too.
+    pub(crate) fn weight(&self, shape: Shape, message: &[u8]) -> Weight<'_> {
+        let mut weight = Weight::default();
+        let _is_whole = self.walk(shape, message, DEPTH_MAX, &mut weight);
+        weight
     }
 
-    fn walk(&self, shape: Shape, mut rest: &[u8], levels: usize, bytes: &mut usize) -> Option<()> {
+    fn walk<'a>(
+        &'a self,
+        shape: Shape,
+        mut rest: &[u8],
+        levels: usize,
+        weight: &mut Weight<'a>,
+    ) -> Option<()> {
         while !rest.is_empty() {
             let (number, value) = Value::next(&mut rest)?;
             let value = if let Value::Bytes(bytes) = value { bytes } else { &[] };
             let field = self.messages[shape.0].iter().find(|of| of.number == number);
             let Some(field) = field else { continue };
+            if field.is_text && value.len() > weight.longest_text.0 {
+                weight.longest_text = (value.len(), &field.name);
+            }
+            let bytes = &mut weight.built_bytes;
             *bytes += field.bytes;
             match field.inside {
                 // Damage within does not end the walk: it may lie in a group, or in plain bytes.
                 Inside::Message(inner) if levels > 0 => {
-                    _ = self.walk(inner, value, levels - 1, bytes)
+                    _ = self.walk(inner, value, levels - 1, weight)
                 }
                 Inside::Message(_) => {}
                 Inside::Varints => {
@@ -185,6 +205,7 @@ impl<'a> Named<'a> {
             name: field.name().to_owned(),
             number: field.number().cast_unsigned(),
             bytes,
+            is_text: field.r#type() == Type::String || is_repeated && field.r#type() == Type::Bytes,
             inside,
         }
     }
@@ -225,7 +246,7 @@ mod tests {
         let shapes = Shapes::new(vicinal_api::DESCRIPTORS, &[]);
         let check = |request: v1::SearchBatchRequest, bytes: usize| {
             let shape = shapes.request("Search.SearchBatch").expect("a method");
-            let predicted = shapes.built_bytes(shape, &request.encode_to_vec());
+            let predicted = shapes.weight(shape, &request.encode_to_vec()).built_bytes;
             assert!((bytes..=2 * bytes).contains(&predicted), "{predicted} for {bytes}");
         };
         let inputs = vec![v1::Query::default(); 1_000];
@@ -239,5 +260,19 @@ mod tests {
             v1::SearchBatchRequest { columns, ..Default::default() },
             1_000 * size_of::<String>(),
         );
+    }
+
+    #[test]
+    fn the_longest_text_is_found_at_any_depth_and_plain_bytes_are_none() {
+        let shapes = Shapes::new(vicinal_api::DESCRIPTORS, &[]);
+        let inputs = vec![v1::Query { name: "a".repeat(20), ..Default::default() }];
+        let request = v1::SearchRequest {
+            collection: "c".repeat(10),
+            query: Some(v1::Query { inputs, ..Default::default() }),
+            round: vec![0; 30],
+            ..Default::default()
+        };
+        let shape = shapes.request("Search.Search").expect("a method");
+        assert_eq!(shapes.weight(shape, &request.encode_to_vec()).longest_text, (20, "name"));
     }
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, forward_to_deserialize_any};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
 use std::fmt::{self, Display};
+use vicinal_gate::{TEXT_BYTES_MAX, check_text};
 use vicinal_types::{Error, Result, limits};
 
 /// More keys than any body or row can use.
@@ -94,6 +95,34 @@ impl Parts {
         }
         Ok(())
     }
+}
+
+/// Refuses a body with too long a text, before anything copies it. The value of `bulk_key` may be longer.
+pub(crate) fn check_texts(json: &[u8], bulk_key: Option<&str>) -> Result<()> {
+    let (mut at, mut key) = (0, Cow::from("body"));
+    while let Some(found) = memchr::memchr(b'"', &json[at..]) {
+        let is_value = json[at..at + found].trim_ascii() == b":";
+        let start = at + found + 1;
+        at = end_of_text(json, start);
+        let text = &json[start..start.max(at - 1)];
+        if text.len() > TEXT_BYTES_MAX && !(is_value && bulk_key == Some(&*key)) {
+            check_text(unescaped_bytes_min(text), &key)?;
+        }
+        if json[at..].trim_ascii_start().starts_with(b":") {
+            key = String::from_utf8_lossy(&text[..text.len().min(SHOWN_MAX)]);
+        }
+    }
+    Ok(())
+}
+
+/// The least that a text has when its escapes are read.
+fn unescaped_bytes_min(mut text: &[u8]) -> usize {
+    let mut bytes = 0;
+    while let Some(found) = memchr::memchr(b'\\', text) {
+        let escape = if text.get(found + 1) == Some(&b'u') { 6 } else { 2 };
+        (bytes, text) = (bytes + found + 1, text.get(found + escape..).unwrap_or_default());
+    }
+    bytes + text.len()
 }
 
 /// The place behind the quote that ends a text.
@@ -323,5 +352,27 @@ impl std::error::Error for Asked {}
 impl de::Error for Asked {
     fn custom<T: Display>(_: T) -> Self {
         Self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_is_measured_without_its_escapes_and_only_bulk_may_be_longer() {
+        let check = |before: &str, part: &str, count, after: &str| {
+            let json = format!("{before}\"{}\"{after}", part.repeat(count));
+            check_texts(json.as_bytes(), Some("packed")).map_err(|error| error.to_string())
+        };
+        for part in ["a", r"\n", r"\u0001"] {
+            assert_eq!(check(r#"{"name": "#, part, TEXT_BYTES_MAX, "}"), Ok(()), "{part}");
+        }
+        let long = |before, after| check(before, "a", TEXT_BYTES_MAX + 1, after);
+        assert_eq!(long(r#"{"packed" : "#, "}"), Ok(()));
+        assert!(long(r#"{"roles": ["packed", "#, "]}").expect_err("long").starts_with("`roles`"));
+        assert!(long(r#"{"packed": "", "#, ": 1}").is_err(), "a key");
+        assert!(long("", "").expect_err("long").starts_with("`body`"));
+        assert!(check_texts(b"\"", None).is_ok(), "serde tells of that");
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::failure::{Failure, failed};
 use crate::handlers::Handlers;
-use crate::json::Parts;
+use crate::json::{Parts, check_texts};
 use crate::reply::{self, Body, Reply, Response, Work};
 use bytes::{Bytes, BytesMut};
 use http::header::CONTENT_TYPE;
@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
 use tokio_stream::StreamExt as _;
 use tonic::{Code, Status};
-use vicinal_gate::{Call, Gate, LONG_BYTES, Metered, Rpc};
+use vicinal_gate::{Call, Gate, LONG_BYTES, Metered, Rpc, TEXT_BYTES_MAX};
 use vicinal_service::Answers;
 use vicinal_transport::Remote;
 use vicinal_transport::status::status;
@@ -159,6 +159,9 @@ async fn serve(
     let call = Call::take(&mut parts.extensions)?;
     if text.len() >= LONG_BYTES {
         call.step_aside().await;
+    }
+    if text.len() > TEXT_BYTES_MAX {
+        check_texts(&text, errand.is_dynamic.then_some("packed"))?;
     }
     let extra_bytes = if errand.is_dynamic { value_count(&text)? * VALUE_BYTES } else { 0 };
     // Half of it stays as the typed message, and counts against what this node lets a request build.

@@ -76,19 +76,21 @@ impl Small {
         Duration::from_millis(10 * times.filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>())
     }
 
-    fn peak_bytes(&self) -> u64 {
+    /// None if the server has ended.
+    fn peak_bytes(&self) -> Option<u64> {
         let status = self.figures("status");
         let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
-        1_024 * line.and_then(|kb| kb.trim().parse::<u64>().ok()).expect("the server lives")
+        line.and_then(|kb| kb.trim().parse::<u64>().ok()).map(|kb| 1_024 * kb)
     }
 
     /// The rise of the server's memory at its peak, and its CPU time, during some work.
     fn cost<T>(&self, work: impl FnOnce() -> T) -> (T, u64, Duration) {
         // This sets the peak to what the process has now.
         crate::process::write_file(format!("/proc/{}/clear_refs", self.server.id()).as_ref(), "5");
-        let (bytes, time) = (self.peak_bytes(), self.cpu_time());
+        let (bytes, time) = (self.peak_bytes().expect("the server lives"), self.cpu_time());
         let outcome = work();
-        (outcome, self.peak_bytes().saturating_sub(bytes), self.cpu_time().saturating_sub(time))
+        let peak = self.peak_bytes().unwrap_or(DATA_BYTES);
+        (outcome, peak.saturating_sub(bytes), self.cpu_time().saturating_sub(time))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Makes bodies from JSON schemas, each with one value grown.
 
-use super::grown_protobuf::{Grown, TEXTS};
+use super::grown_protobuf::{Grown, TEXTS, made_once};
 use serde_json::Value;
 use std::rc::Rc;
 
@@ -106,6 +106,7 @@ fn own_ways(schema: &Value) -> Vec<Way> {
     if may_be("object") {
         let keys =
             |bytes: usize| String::from_iter((0..bytes / 10).map(|at| format!("\"{at:x}\":0,")));
+        let keys = move |bytes| made_once("keys", bytes, || keys(bytes));
         ways.push((" keys".into(), Rc::new(move |bytes| format!("{{{}\"z\":0}}", keys(bytes)))));
     }
     if is_free {

@@ -4,14 +4,26 @@ use prost::Message as _;
 use prost::encoding::{WireType, encode_key, encode_varint};
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorSet};
+use std::any::Any;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 /// The ways to fill so many bytes with a text: one word, one word again and again, and many words.
 pub(super) const TEXTS: [fn(usize) -> String; 3] = [
     |bytes| "a".repeat(bytes),
     |bytes| "a ".repeat(bytes / 2),
-    |bytes| (0..bytes / 7).map(|at| format!("w{at:05x} ")).collect(),
+    |bytes| made_once("words", bytes, || (0..bytes / 7).map(|at| format!("w{at:05x} ")).collect()),
 ];
+
+/// Keeps what takes longer to make than the server takes to answer it.
+pub(super) fn made_once<T: Any + Clone>(name: &str, bytes: usize, make: impl FnOnce() -> T) -> T {
+    type Made = BTreeMap<(String, usize), Box<dyn Any>>;
+    thread_local!(static MADE: RefCell<Made> = RefCell::default());
+    MADE.with_borrow_mut(|all| {
+        let made = all.entry((name.to_owned(), bytes)).or_insert_with(|| Box::new(make()));
+        made.downcast_ref::<T>().expect("one type for a name").clone()
+    })
+}
 
 /// A request that is made when it is sent.
 pub(super) struct Grown {
@@ -86,7 +98,10 @@ impl Messages {
                 let name = format!("{at:x}").into_bytes();
                 entry(number, &if kind == Type::Message { entry(1, &name) } else { name })
             };
-            add(" named items", Box::new(move |bytes| (0..bytes / 8).flat_map(item).collect()));
+            let name = format!("{number} {}", kind == Type::Message);
+            let items =
+                move |bytes| made_once(&name, bytes, || (0..bytes / 8).flat_map(item).collect());
+            add(" named items", Box::new(items));
         } else if is_list {
             add(" numbers", Box::new(move |bytes| entry(number, &vec![1; bytes / 8 * 8])));
         }

@@ -38,7 +38,11 @@ fn setting(name: &str, usual: usize) -> usize {
 }
 
 /// Sends a sample of the requests. `send` fails if the answer tells of a fault in the server.
-fn hunt(small: &Small, all: &[Grown], send: impl Fn(&str, Vec<u8>) -> Result<(), String>) {
+fn hunt(
+    mut small: Small,
+    all: &[Grown],
+    send: impl Fn(&Small, &str, Vec<u8>) -> Result<(), String>,
+) {
     let every = setting("VICINAL_HUNT_EVERY", SAMPLE_EVERY).max(1);
     let size = setting("VICINAL_HUNT_BYTES", USUAL_BYTES);
     let (mut findings, mut most) = (Vec::new(), (0, String::new()));
@@ -55,16 +59,17 @@ fn hunt(small: &Small, all: &[Grown], send: impl Fn(&str, Vec<u8>) -> Result<(),
         small.declare();
         let request = make(size);
         let len = u32::try_from(request.len()).expect("a message");
-        let (outcome, bytes, time) = small.cost(|| {
-            let outcome = match &mut neighbour {
-                Some(other) => {
-                    other.beside(small, &format!("{path} {name}"), || send(path, request))
-                }
-                None => send(path, request),
-            };
-            assert_eq!(small.send("GET", "/healthz", b"").0, 200, "{path} {name} ended the server");
-            outcome
+        let (outcome, bytes, time) = small.cost(|| match &mut neighbour {
+            Some(other) => {
+                other.beside(&small, &format!("{path} {name}"), || send(&small, path, request))
+            }
+            None => send(&small, path, request),
         });
+        let is_alive = small.send("GET", "/healthz", b"").0 == 200;
+        let outcome = if is_alive { outcome } else { Err("and ended the server".into()) };
+        if !is_alive {
+            small = Small::start();
+        }
         let bytes_max = (BASE_BYTES + BYTES_PER_BYTE * u64::from(len)).min(CEILING_BYTES);
         let line = format!("{path} {name}: {len} bytes took {bytes} bytes and {time:?}");
         if bytes > bytes_max || time > BASE_TIME + TIME_PER_BYTE * len || outcome.is_err() {
@@ -83,11 +88,10 @@ fn hunt_grpc(descriptors: &[u8]) {
     assert!(all.len() > 500, "{} requests", all.len());
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    let channel = runtime.block_on(async { small.server.channel() });
-    hunt(&small, &all, |path, message| {
+    hunt(small, &all, |small, path, message| {
         runtime.block_on(async {
-            let mut grpc =
-                tonic::client::Grpc::new(channel.clone()).max_decoding_message_size(usize::MAX);
+            let mut grpc = tonic::client::Grpc::new(small.server.channel())
+                .max_decoding_message_size(usize::MAX);
             grpc.ready().await.map_err(|error| error.to_string())?;
             let path = PathAndQuery::try_from(path).expect("a path");
             match grpc.unary(Request::new(message), path, Undecoded).await {
@@ -102,9 +106,9 @@ fn hunt_grpc(descriptors: &[u8]) {
     });
 }
 
-fn hunt_http(small: &Small, all: &[Grown]) {
+fn hunt_http(small: Small, all: &[Grown]) {
     assert!(all.len() > 100, "{} requests", all.len());
-    hunt(small, all, |path, body| {
+    hunt(small, all, |small, path, body| {
         let (method, path) = path.split_once(' ').expect("a method and a path");
         match small.send(method, path, &body) {
             (500, answer) => Err(answer),
@@ -130,11 +134,13 @@ fn no_grown_request_of_milvus_costs_too_much() {
 #[test]
 fn no_grown_request_of_http_costs_too_much() {
     let small = Small::start();
-    hunt_http(&small, &grown_json::requests(&json_of(small.send("GET", "/openapi.json", b""))));
+    let all = grown_json::requests(&json_of(small.send("GET", "/openapi.json", b"")));
+    hunt_http(small, &all);
 }
 
 #[test]
 fn no_grown_call_of_a_tool_costs_too_much() {
     let (small, list) = (Small::start(), br#"{"jsonrpc":"2.0","id":1,"method":"tools/list"}"#);
-    hunt_http(&small, &grown_json::tool_calls(&json_of(small.send("POST", "/mcp", list))));
+    let all = grown_json::tool_calls(&json_of(small.send("POST", "/mcp", list)));
+    hunt_http(small, &all);
 }

@@ -39,6 +39,7 @@ fn what_would_take_gigabytes_or_minutes_is_refused_with_its_limit() {
     let stages =
         format!(r#"{{"query": {{"fuse": "rrf", "inputs": [{}[]]}}}}"#, "[],".repeat(2_000_000));
     check("search", stages, "objects and lists");
+    count("a ".repeat(9 << 20), "`filter` has a text of more than 16777216 bytes");
     count(
         format!("t matches r'(?i){}'", r"[\x00-\x{10FFFF}]".repeat(10_000)),
         "5000000 characters",
