@@ -1,6 +1,9 @@
 //! `vicinal serve`.
 
+use rustix::process::{Resource, getrlimit};
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use vicinal_config::{Config, Loaded};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
@@ -44,6 +47,9 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
+    if cfg!(feature = "jemalloc") && getrlimit(Resource::Data).current.is_some() {
+        unmap_freed_memory();
+    }
     let flags = [
         ("--cluster-address", "address", args.cluster_address.clone()),
         ("--join", "join", (!args.join.is_empty()).then(|| args.join.join(","))),
@@ -58,6 +64,26 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     }
     vicinal_server::run(loaded.config, Some(super::demo::sample))
         .map_err(|error| Failure::new(error.to_string()))
+}
+
+/// Starts this program anew with an allocator that unmaps what it frees, unless the user has decided that.
+///
+/// jemalloc keeps the addresses of freed memory, which spares calls. But `ulimit -d` counts them, and a
+/// few large requests would use it up. jemalloc reads its options only at the start of a process.
+fn unmap_freed_memory() {
+    const OPTIONS: &str = "_RJEM_MALLOC_CONF";
+    let options = match std::env::var(OPTIONS).unwrap_or_default() {
+        given if given.contains("retain:") => return,
+        given if given.is_empty() => "retain:false".to_owned(),
+        given => format!("retain:false,{given}"),
+    };
+    let start = |program| {
+        Command::new(program).args(std::env::args_os().skip(1)).env(OPTIONS, options).exec()
+    };
+    let (Ok(error) | Err(error)) = std::env::current_exe().map(start);
+    output::note(format_args!(
+        "warning: freed memory counts against `ulimit -d`, because the program could not start itself: {error}; set {OPTIONS}=retain:false"
+    ));
 }
 
 /// The settings that a server started here with this file would use.

@@ -7,11 +7,11 @@ mod neighbour;
 mod patterns;
 mod strangers;
 
-use crate::process::{Server, Setup, Starting};
-use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use crate::process::{Server, Setup, Starting, until};
 use serde_json::{Value, json};
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
 
@@ -30,10 +30,7 @@ impl Small {
         let folder = TempDir::new().expect("a folder");
         let setup = Setup::new(folder.path()).with("MEMORY__LIMIT_BYTES", 512 << 20);
         let setup = setup.with("MCP__ENABLED", true).with("MCP__WRITES", true);
-        let server = Starting::new(setup.command()).up().expect("it starts");
-        let pid = Pid::from_raw(server.id().cast_signed());
-        let limit = Rlimit { current: Some(DATA_BYTES), maximum: Some(DATA_BYTES) };
-        prlimit(pid, Resource::Data, limit).expect("a process of ours");
+        let server = Starting::new(limited(&setup.command())).up().expect("it starts");
         let small = Self { server, setup, _folder: folder };
         small.declare();
         small
@@ -76,10 +73,10 @@ impl Small {
         Duration::from_millis(10 * times.filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>())
     }
 
-    /// None if the server has ended.
-    fn peak_bytes(&self) -> Option<u64> {
+    /// A figure of its memory, like `VmHWM:`. None if the server has ended.
+    fn bytes(&self, name: &str) -> Option<u64> {
         let status = self.figures("status");
-        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
+        let line = status.lines().find_map(|line| line.strip_prefix(name)?.strip_suffix("kB"));
         line.and_then(|kb| kb.trim().parse::<u64>().ok()).map(|kb| 1_024 * kb)
     }
 
@@ -87,11 +84,25 @@ impl Small {
     fn cost<T>(&self, work: impl FnOnce() -> T) -> (T, u64, Duration) {
         // This sets the peak to what the process has now.
         crate::process::write_file(format!("/proc/{}/clear_refs", self.server.id()).as_ref(), "5");
-        let (bytes, time) = (self.peak_bytes().expect("the server lives"), self.cpu_time());
+        let (bytes, time) = (self.bytes("VmHWM:").expect("the server lives"), self.cpu_time());
         let outcome = work();
-        let peak = self.peak_bytes().unwrap_or(DATA_BYTES);
+        let peak = self.bytes("VmHWM:").unwrap_or(DATA_BYTES);
         (outcome, peak.saturating_sub(bytes), self.cpu_time().saturating_sub(time))
     }
+}
+
+/// The same command under `ulimit -d`.
+fn limited(command: &Command) -> Command {
+    let mut shell = Command::new("sh");
+    shell.arg("-c").arg(format!(r#"ulimit -d {} && exec "$0" "$@""#, DATA_BYTES >> 10));
+    shell.arg(command.get_program()).args(command.get_args()).stdin(Stdio::null());
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => shell.env(name, value),
+            None => shell.env_remove(name),
+        };
+    }
+    shell
 }
 
 /// The status is 0 if the connection ends without an answer.
@@ -108,4 +119,15 @@ fn send(address: SocketAddr, method: &str, path: &str, body: &[u8]) -> (u16, Str
     let answer = String::from_utf8_lossy(&answer);
     let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
     (status.unwrap_or(0), answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
+}
+
+#[test]
+fn memory_that_was_freed_no_longer_counts_against_the_limit() {
+    let (small, body) = (Small::start(), vec![b'x'; 60 << 20]);
+    let counted = || small.bytes("VmData:").expect("the server lives");
+    let before = counted();
+    for _ in 0..2 {
+        assert_eq!(small.send("POST", "/v1/collections/c/count", &body).0, 400);
+    }
+    until("the return of its addresses", || (counted() < before + body.len() as u64).then_some(()));
 }
