@@ -31,7 +31,7 @@ const BUILT_BYTES: RangeInclusive<usize> = 32 << 20..=128 << 20;
 /// their size on the way, and a handler may copy them.
 const BUILT_ONE_IN: usize = 16;
 
-/// Bytes of one text in a request. Handlers and their errors copy a text about ten times.
+/// Bytes of one text in a request. Handlers and their errors copy a text about six times.
 pub const TEXT_BYTES_MAX: usize = 4 * limits::STRING_BYTES_MAX;
 
 /// When a request that found no room may come again. Large ones take about this long.

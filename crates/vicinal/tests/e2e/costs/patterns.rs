@@ -1,6 +1,7 @@
 //! Short filters that ask for much.
 
 use super::Small;
+use crate::process::until;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::json;
@@ -62,12 +63,14 @@ fn no_work_goes_on_behind_a_deadline() {
         ("search", json!({"query": formula})),
         ("delete", json!({"filter": SLOW})),
     ];
+    let time_at_rest = || small.cost(|| std::thread::park_timeout(Duration::from_millis(700))).2;
+    until("the end of the work on new rows", || (time_at_rest().as_millis() <= 50).then_some(()));
     for (verb, mut body) in cases {
         body["timeout_ms"] = 300.into();
         let (status, answer) = small.post(verb, &body);
         assert_eq!(status, 504, "{verb} {:.80}: {answer}", body.to_string());
         // The server's upkeep runs unoptimised here, and takes its part of the time.
-        let ((), _, time) = small.cost(|| std::thread::park_timeout(Duration::from_millis(700)));
+        let time = time_at_rest();
         assert!(time <= Duration::from_millis(150), "{verb} {:.80}: {time:?}", body.to_string());
     }
 }
