@@ -157,6 +157,8 @@ pub struct Metered<B> {
     body: B,
     charge: Arc<Charge>,
     arrival: Arrival,
+    /// Bytes that are charged, and have yet to arrive.
+    awaited: usize,
 }
 
 /// How long a request's body may take.
@@ -173,7 +175,7 @@ impl<B> Metered<B> {
     /// Counts `body` into `charge`; all of it must come `within` that time.
     pub(crate) fn new(body: B, charge: Arc<Charge>, within: Option<Duration>) -> Self {
         let arrival = within.map_or(Arrival::Unbounded, Arrival::Within);
-        Self { body, charge, arrival }
+        Self { body, charge, arrival, awaited: 0 }
     }
 
     /// Charges bytes that did not arrive as such, like those of a decompressed message.
@@ -182,6 +184,15 @@ impl<B> Metered<B> {
     /// `RESOURCE_EXHAUSTED` if the budget does not have them.
     pub fn charge(&self, bytes: usize) -> Result<(), Status> {
         self.charge.take(bytes).map_err(|error| status(&error))
+    }
+
+    /// Charges the next bytes of the body before they arrive, since room is made for them.
+    ///
+    /// # Errors
+    /// As [`charge`](Self::charge).
+    pub fn charge_ahead(&mut self, bytes: usize) -> Result<(), Status> {
+        self.awaited += bytes;
+        self.charge(bytes)
     }
 
     /// Gives back bytes that were charged, and that the request holds no more.
@@ -231,7 +242,12 @@ where
             Poll::Pending => return self.arrival.poll_late(cx).map(|late| Some(Err(late))),
         };
         let bytes = frame.data_ref().map_or(0, Bytes::len);
-        Poll::Ready(Some(self.charge(bytes).map(|()| frame)))
+        let awaited = self.awaited.min(bytes);
+        self.awaited -= awaited;
+        Poll::Ready(Some(match bytes - awaited {
+            0 => Ok(frame),
+            new => self.charge(new).map(|()| frame),
+        }))
     }
 
     fn is_end_stream(&self) -> bool {

@@ -2,6 +2,7 @@
 
 mod compression;
 mod methods;
+mod plain;
 
 use crate::exchange::unimplemented;
 use compression::Unpacked;
@@ -12,7 +13,7 @@ use std::sync::Arc;
 use tonic::server::NamedService;
 use tonic_health::server::{HealthReporter, health_reporter};
 use tonic_reflection::server as reflection;
-use vicinal_gate::{Answer, Gate, HEALTH_BYTES_MAX, HeldResponse, Response, Rpc};
+use vicinal_gate::{Answer, Gate, HEALTH_BYTES_MAX, HeldResponse, Requirement, Response, Rpc};
 use vicinal_milvus::MilvusDoor;
 use vicinal_service::Service;
 use vicinal_transport::Remote;
@@ -75,6 +76,8 @@ impl GrpcDoor {
         if rpc.is_milvus() {
             MilvusDoor::translate_credentials(request.headers_mut());
             message_bytes = self.milvus.message_bytes();
+        } else if rpc.requirement() == Requirement::Nothing {
+            message_bytes = HEALTH_BYTES_MAX;
         }
         self.gate.answer_grpc(rpc, request, remote, move |request| {
             compression::answer(request, message_bytes, |request| self.dispatch(rpc, request))

@@ -4,7 +4,8 @@
 //! and it compresses either all messages of a stream or none. Both directions work in steps here, so
 //! that a long message does not hold up the other requests of its thread.
 
-use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
+use super::plain::{PREFIX_BYTES, Plain, ended_early, length};
+use bytes::{BufMut as _, Bytes, BytesMut};
 use http::{HeaderMap, HeaderValue};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt as _;
@@ -17,9 +18,6 @@ use vicinal_gate::{Answer, Metered, Peeked};
 
 const ENCODING: &str = "grpc-encoding";
 const ACCEPT_ENCODING: &str = "grpc-accept-encoding";
-
-/// The bytes before a gRPC message: its compression and its length.
-const PREFIX_BYTES: usize = 5;
 
 /// The work between two turns of other tasks, and the most that is unpacked before it is charged.
 const STEP_BYTES: usize = 64 << 10;
@@ -47,7 +45,7 @@ type Work<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 pub(crate) struct Unpacked(Source);
 
 enum Source {
-    Plain(Metered<Peeked<Incoming>>),
+    Plain(Plain),
     Packed(Work<Result<Option<(Bytes, Messages)>, Status>>),
     Ended,
 }
@@ -90,7 +88,7 @@ pub(crate) fn answer(
     let is_accepted = accepts_zstd(request.headers());
     let answer = method(request.map(|body| match encoding {
         Some(encoding) => Messages { body, encoding, bytes_max, arrived: BytesMut::new() }.into(),
-        None => Unpacked(Source::Plain(body)),
+        None => Unpacked(Source::Plain(Plain::new(body, bytes_max))),
     }));
     if !is_accepted {
         return answer;
@@ -172,7 +170,7 @@ impl Messages {
             match self.body.frame().await.transpose()? {
                 Some(frame) => self.arrived.put(frame.into_data().unwrap_or_default()),
                 None if self.arrived.is_empty() => return Ok(None),
-                None => return Err(Status::cancelled("the request ended within its message")),
+                None => return Err(ended_early()),
             }
         }
     }
@@ -213,11 +211,6 @@ impl Messages {
 /// The gate words this code, as it does when tonic finds a message too long.
 fn too_long() -> Status {
     Status::out_of_range("the message is too long")
-}
-
-/// The length that the prefix of a message gives, once that is there.
-fn length(framed: &[u8]) -> Option<usize> {
-    framed.get(1..PREFIX_BYTES).map(|mut length| length.get_u32() as usize)
 }
 
 /// Fills in the prefix, for which the bytes have room.
