@@ -7,8 +7,11 @@ use vicinal_client::{Aim, Client, TenantKey, proto};
 /// Aims a write. A change of the catalogue suits any node.
 pub(crate) fn aim_write(client: &Client, request: &DynamicMessage) -> Aim {
     let is_of_rows = || request.descriptor().parent_file().name().ends_with("/rows.proto");
-    if !client.is_routing() || !is_of_rows() {
+    if !is_of_rows() {
         return Aim::default();
+    }
+    if !client.is_routing() {
+        return Aim::write();
     }
     let rows = field(request, "rows");
     let (rows, name) = (rows.as_deref().and_then(Value::as_message), collection(request));

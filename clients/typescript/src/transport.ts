@@ -20,6 +20,10 @@ const WAIT_MS_MAX = 2000;
 const RETRIES_IN_A_ROW = 100;
 const CALLS_PER_RETRY = 10;
 
+/** The refusal of a write has one of these phrases unless nothing was changed. */
+const DOUBT = /may still happen|the write is applied|and was applied in|may have their part/;
+const DOUBT_NOTE = "an attempt of this write may have been applied";
+
 /** A longer `Retry-After` is reported, also if the call has no time limit. */
 const RETRY_AFTER_MS_MAX = 3_600_000;
 
@@ -109,7 +113,7 @@ export class Transport {
     const body = request.body === undefined ? null : stringify(request.body);
     const fixed = headersOf(request, timeoutMs, options.traceparent);
     const count = this.addresses.length;
-    let [place, lateCount] = [this.#current, 0];
+    let [place, lateCount, isInDoubt] = [this.#current, 0, false];
     for (let [round, tried] = [0, 0]; ; ) {
       if (signal?.aborted) throw canceled(signal);
       const address = this.addresses[place] as string;
@@ -125,6 +129,8 @@ export class Transport {
       } catch (error) {
         attempt.end();
         if (!(error instanceof VicinalError)) throw error;
+        if (isInDoubt && !DOUBT.test(error.message)) error.message += `; ${DOUBT_NOTE}`;
+        isInDoubt ||= request.effect === "write" && mayBeApplied(error);
         const isSilent = error.code === "deadline_exceeded" && error.cause !== undefined;
         const isAway = error.code === "unavailable" || isSilent;
         if (isAway) {
@@ -182,6 +188,12 @@ function headersOf(request: Request, timeoutMs: number, traceparent: string | un
 
 function isSafeToRepeat(request: Request, error: VicinalError): boolean {
   return request.effect !== "action" || wasNeverSent(error);
+}
+
+/** A refusal of the server says so. A proxy's refusal or a broken connection cannot. */
+function mayBeApplied(error: VicinalError): boolean {
+  if (error.cause !== undefined) return !wasNeverSent(error);
+  return DOUBT.test(error.message) || error.status === 502 || error.status === 504;
 }
 
 /** Whether the server did nothing, and said when to come back. */

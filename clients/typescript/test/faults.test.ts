@@ -48,6 +48,23 @@ test("a write keeps its request id through all failures, and the next has anothe
   );
 });
 
+test("the last error of a write says if an earlier attempt may have been applied", async (t) => {
+  const away = failure(503, "unavailable");
+  const applied = answer({ code: "unavailable", message: "the write is applied, but" }, 503);
+  const doubted = "unavailable; an attempt of this write may have been applied";
+  const cases: [Reply, string][] = [
+    [away, "unavailable"],
+    [applied, doubted],
+    [cut, doubted],
+  ];
+  for (const [first, reason] of cases) {
+    const { address } = await mock(t, first, away);
+    const message = `${reason}; 0 rows were acknowledged`;
+    const rows = connect(address, { retries: 1 }).collection("rows");
+    await assert.rejects(rows.insert({ id: 1 }), { message });
+  }
+});
+
 test("the next address is tried, and then kept", async (t) => {
   const [first, second] = [await mock(t, cut), await mock(t, counted)];
   const rows = connect([first.address, second.address], { retries: 0 }).collection("rows");

@@ -16,6 +16,11 @@ use vicinal_types::{RowId, SlotRange, TenantKey};
 pub struct Aim(pub(crate) Option<Target>);
 
 impl Aim {
+    /// A write that suits any node. Its error says if an earlier attempt may have been applied.
+    pub fn write() -> Self {
+        Self(Some(Target::unrouted_write()))
+    }
+
     /// Allows the read to be sent to a second replica when it is slow. Such reads should take
     /// about equally long, as single searches do.
     #[must_use]
@@ -34,7 +39,7 @@ impl std::fmt::Debug for Aim {
 }
 
 impl Client {
-    /// Says whether the client chooses among several nodes. If not, every [`Aim`] is the default.
+    /// Says whether the client chooses among several nodes. If not, every [`Aim`] suits its only one.
     pub fn is_routing(&self) -> bool {
         self.nodes().is_some()
     }
@@ -81,10 +86,9 @@ impl Client {
 
     /// An id has the slot of a key with the same value.
     fn aim_slot(&self, collection: &str, placed_by: impl FnOnce() -> Option<TenantKey>) -> Aim {
-        Aim(self.nodes().map(|nodes| {
-            let slot = placed_by().map_or(0, |key| SlotRange::slot_of(key.hash()));
-            nodes.write_target(self.route_request(collection), slot)
-        }))
+        let Some(nodes) = self.nodes() else { return Aim::write() };
+        let slot = placed_by().map_or(0, |key| SlotRange::slot_of(key.hash()));
+        Aim(Some(nodes.write_target(self.route_request(collection), slot)))
     }
 
     /// Aims a read at a replica. It completes the options with the client's consistency, its

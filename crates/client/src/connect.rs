@@ -232,8 +232,8 @@ impl Client {
         Box::pin(self.repeat(target, send))
     }
 
-    /// Makes attempts until one counts. `send` hears whether its attempt is surely the last.
-    pub(crate) async fn repeat<A, F>(
+    /// The attempts of [`repeat`](Self::repeat).
+    pub(crate) async fn attempt<A, F>(
         &self,
         target: Option<&Target>,
         mut send: impl FnMut(Link, bool) -> F,

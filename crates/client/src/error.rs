@@ -109,7 +109,7 @@ fn sentence(status: &Status) -> String {
     }
 }
 
-fn chain<'a>(
+pub(crate) fn chain<'a>(
     first: &'a (dyn std::error::Error + 'static),
 ) -> impl Iterator<Item = &'a (dyn std::error::Error + 'static)> {
     std::iter::successors(Some(first), |&error| error.source())

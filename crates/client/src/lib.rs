@@ -41,6 +41,7 @@
 mod aim;
 mod connect;
 mod credentials;
+mod doubt;
 mod dynamic;
 mod error;
 mod key_source;

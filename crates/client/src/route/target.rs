@@ -2,7 +2,7 @@
 
 use super::balance::{self, Choice};
 use crate::proto;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use tokio::time::Instant;
 use vicinal_balance::{HedgeBudget, SearchTimes};
 
@@ -41,6 +41,14 @@ pub(crate) enum Work {
     Write { slot: u16 },
     /// It suits the replicas. It is placed if the client can reach all of them.
     Read { choice: Choice, is_placed: bool, is_hedged: bool },
+}
+
+impl Target {
+    /// A write of a client that has one address.
+    pub(crate) fn unrouted_write() -> Self {
+        static NONE: LazyLock<Arc<Routed>> = LazyLock::new(|| Routed::new(Default::default()));
+        Self { routed: Arc::clone(&NONE), work: Work::Write { slot: 0 } }
+    }
 }
 
 impl Routed {
