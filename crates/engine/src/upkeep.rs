@@ -161,19 +161,21 @@ pub(crate) fn holding(live: &LiveCollection) -> Holding {
     live.shards.open().map(of_shard).sum()
 }
 
-/// The size of a shard's packs.
+/// The size of a shard's packs. One that several shards name counts for each by its share.
 pub(crate) fn far_bytes_of_shard(shard: &Shard) -> u64 {
     let of_segment = |segment: &SegmentView| match segment {
         SegmentView::Sealed(sealed) => sealed.far_bytes(),
         SegmentView::Memory(_) => 0,
     };
-    shard.view().segments.iter().map(of_segment).sum()
+    let all: u64 = shard.view().segments.iter().map(of_segment).sum();
+    if all == 0 { 0 } else { all.saturating_sub(shard.footprint().given_far_bytes) }
 }
 
-/// What one shard holds on this node.
+/// What one shard holds on this node. A file that several shards link counts for each by its share.
 pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
     let view = shard.view();
-    let Footprint { growing_bytes, id_map_bytes, history_bytes, .. } = shard.footprint();
+    let Footprint { growing_bytes, id_map_bytes, history_bytes, given_bytes, .. } =
+        shard.footprint();
     let sealed = view.segments.iter().filter_map(|segment| match segment {
         SegmentView::Sealed(sealed) => Some((sealed.file_bytes(), sealed.copied_bytes())),
         SegmentView::Memory(_) => None,
@@ -188,6 +190,6 @@ pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
         SegmentView::Sealed(_) => 0,
     });
     // Rows in memory are about to become files.
-    let disk_bytes = disk_bytes + in_memory.sum::<u64>();
+    let disk_bytes = disk_bytes.saturating_sub(given_bytes) + in_memory.sum::<u64>();
     Holding { rows: view.live_count(), memory_bytes, disk_bytes }
 }

@@ -307,8 +307,12 @@ impl Engine {
             let (node, proposed) = (self.node().clone(), command.clone());
             return self.catalogue().before_proposing(group, &command, cancel, move |ready| {
                 match ready {
-                    Ok(()) => {
-                        node.propose(group, proposed, Box::new(|outcome| done(outcome_of(outcome))))
+                    Ok(entered) => {
+                        let reply = |outcome| {
+                            drop(entered);
+                            done(outcome_of(outcome));
+                        };
+                        node.propose(group, proposed, Box::new(reply));
                     }
                     Err(error) => done(Err(error)),
                 }

@@ -34,10 +34,10 @@ mod splits;
 mod write;
 
 pub use files::{
-    Files, LoggedSchema, PinnedShard, RemotePin, RemoteShard, ShardFiles, applied, check_staged,
-    fork_folder, has_manifest, install, is_of_far_segments, is_of_long_texts, is_of_replicas,
-    last_schema, packs_of_state, staged_names, take_splits, with_copied_packs,
-    write_empty_manifest,
+    Files, Lineage, LoggedSchema, PassedSplit, PinnedShard, RemotePin, RemoteShard, ShardFiles,
+    applied, check_staged, fork_folder, has_manifest, install, is_of_far_segments,
+    is_of_long_texts, is_of_replicas, last_schema, packs_of_state, staged_names, take_splits,
+    with_copied_packs, write_empty_manifest,
 };
 pub use idleness::Footprint;
 pub use indexes::{Build, Indexes, Shadow, params_of};
@@ -46,7 +46,7 @@ pub use merges::Merges;
 pub use replica::{Replicas, Reply};
 pub use space::Space;
 pub use splits::{Fork, Forking};
-pub use write::{Applied, Deletions, RowPlace};
+pub use write::{Applied, Deletions, Entered, RowPlace};
 
 use crate::background::Background;
 use crate::command::NeededLevel;
@@ -172,6 +172,8 @@ pub struct Shard {
     deletions: Deletions,
     /// The far values that an update waits for.
     fetching: write::Fetching,
+    /// The writes that wait to enter the log.
+    entrance: Arc<write::Entrance>,
     /// The last command that is applied, or is being applied.
     applied_index: AtomicU64,
     /// Whether the manifest or a command since has had a long text.
@@ -243,6 +245,7 @@ impl Shard {
     pub fn stop(&self) {
         self.base.stop();
         self.refuse_deletes();
+        self.entrance.close();
     }
 
     /// A cancel token for work that should end when the shard closes.

@@ -246,7 +246,7 @@ impl CollectionHandle {
 
     fn pin_shards(&self, live: &LiveCollection, cancel: &Cancel) -> Result<Pinned> {
         let pins = if self.engine.cluster().peers.is_in_cluster() {
-            self.pin_replicas(cancel)?
+            self.pin_replicas(live.places().len(), cancel)?
         } else {
             live.shards.view(false)?;
             self.seal_all(&live.shards, cancel)?;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use std::sync::{Arc, Weak};
 use vicinal_cluster::{Committed, Node, Seed, Staging, StateMachine};
 use vicinal_shard::command::format;
-use vicinal_shard::{Shard, ShardLog, WriteOutcome};
+use vicinal_shard::{Entered, Shard, ShardLog, WriteOutcome};
 use vicinal_storage::LogPosition;
 use vicinal_types::{Cancel, Error, ErrorKind, GroupId, Result};
 
@@ -104,12 +104,12 @@ impl Catalogue {
         group: GroupId,
         command: &Bytes,
         cancel: Option<Cancel>,
-        then: impl FnOnce(Result<()>) + Send + 'static,
+        then: impl FnOnce(Result<Entered>) + Send + 'static,
     ) {
         let open = || self.shards.read().get(&group)?.opened.clone().ok();
         match open() {
             Some(shard) => shard.before_proposing(command.clone(), cancel, Box::new(then)),
-            None => then(Ok(())),
+            None => then(Ok(Entered::default())),
         }
     }
 }

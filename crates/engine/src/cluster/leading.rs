@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster::{Ack, Acked, GroupStatus, ProposeError};
+use vicinal_planner::ShardFacts;
 use vicinal_shard::WriteOutcome;
 use vicinal_shard::command::format::{self, Kind};
-use vicinal_shard::{Copies, Shard};
+use vicinal_shard::{Copies, Entered, Shard};
 use vicinal_types::{
     Cancel, Error, ErrorKind, GroupId, NodeId, Replication, Result, Scaling, ShardId, SlotRange,
 };
@@ -84,12 +85,17 @@ impl Cluster {
         }
         let (this, proposed) = (Arc::clone(self), command.clone());
         self.catalogue.before_proposing(group, &command, cancel, move |ready| match ready {
-            Ok(()) => this.propose(group, proposed, done),
+            Ok(entered) => this.propose(group, (proposed, entered), done),
             Err(error) => done(Verdict::Refused(error.into())),
         });
     }
 
-    fn propose(&self, group: GroupId, command: Bytes, done: impl FnOnce(Verdict) + Send + 'static) {
+    fn propose(
+        &self,
+        group: GroupId,
+        (command, entered): (Bytes, Entered),
+        done: impl FnOnce(Verdict) + Send + 'static,
+    ) {
         let (ack, is_strict) = self.ack_of(group, &command);
         let node = self.node.clone();
         let reply = move |acked: Result<Acked<Outcome>, ProposeError>| {
@@ -97,6 +103,11 @@ impl Cluster {
                 Ok(acked) => acked,
                 Err(error) => return done(verdict_of(error)),
             };
+            if outcome.is_none() {
+                entered.until_applied(index);
+            } else {
+                drop(entered);
+            }
             let copies = Some(Copies { synced, voters, is_pending: outcome.is_none() });
             let pending = || WriteOutcome { positions: vec![(group, index)], ..Default::default() };
             done(match outcome.unwrap_or_else(|| Outcome::Shard(Ok(pending()))) {
@@ -146,6 +157,12 @@ impl Cluster {
         if !self.scaling_of(group).is_some_and(is_strict) {
             return Ok(());
         }
+        let (has, due) = (status.members.voters.len(), self.voters_due(group));
+        if has < due {
+            return Err(Error::unavailable(format!(
+                "`sync_strict` asks for {due} voters of shard {group}, and it has {has} while the others are copied; wait until `vicinal cluster status` shows no moves"
+            )));
+        }
         let nodes = status.members.voters.iter().map(|voter| voter.node);
         match Vec::from_iter(nodes.filter(|node| !self.peers.board.is_alive(*node)))[..] {
             [] => Ok(()),
@@ -154,6 +171,19 @@ impl Cluster {
                 super::named(away)
             ))),
         }
+    }
+
+    /// The declared voters of a shard, as far as the nodes allow. A restored shard begins with one.
+    fn voters_due(&self, group: GroupId) -> usize {
+        let (hosted, names, roster) =
+            (self.catalogue.hosted(), self.catalogue.names(), self.peers.roster());
+        let live = hosted.get(&group).and_then(|hosted| names.numbered(hosted.collection));
+        let staying = roster.nodes.values().filter(|node| !node.is_draining).count().max(1);
+        let facts = ShardFacts {
+            replicas_declared: live.and_then(|live| live.info.spec.replicas),
+            ..ShardFacts::default()
+        };
+        (facts.voters_asked().min(staying) - 1) | 1
     }
 
     /// A command that this program cannot apply would stop the group on every replica.

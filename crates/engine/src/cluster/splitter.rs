@@ -3,8 +3,8 @@
 //!
 //! It remembers nothing that matters. The next leader goes on from the catalogue and the shard's log.
 
-use super::Cluster;
-use crate::catalogue::{Birth, CatalogueCommand, LiveCollection, Names, Place, SplitStep};
+use super::{Applied, Cluster};
+use crate::catalogue::{Birth, CatalogueCommand, LiveCollection, Names, Outcome, Place, SplitStep};
 use crate::upkeep::periodic::Periodic;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -145,13 +145,23 @@ impl Cluster {
     /// Proposes a step. The next rounds see whether it had its effect.
     fn propose_step(self: &Arc<Self>, collection: CollectionId, step: SplitStep) {
         let id = self.peers.is_in_cluster().then(|| self.new_request_id());
+        let ended = match &step {
+            SplitStep::End { child, birth, .. } => Some((birth.parent, *child)),
+            SplitStep::Begin { .. } => None,
+        };
         let command = self.encode(&CatalogueCommand::Split { collection, step }, id);
-        let note = |outcome| tracing::debug!(?outcome, "a step of a split has its outcome");
-        match id {
-            Some(_) => {
-                self.submit((CollectionId::default(), GroupId::CATALOGUE), command, Box::new(note))
+        // Only the first end takes effect.
+        let note = move |is_done: bool| {
+            if let Some((shard, child)) = ended.filter(|_| is_done) {
+                tracing::info!(%shard, %child, "a shard has split");
             }
-            None => self.node.propose(GroupId::CATALOGUE, command, Box::new(drop)),
+        };
+        if id.is_some() {
+            let done = move |applied: Result<Applied>| note(applied.is_ok());
+            self.submit((CollectionId::default(), GroupId::CATALOGUE), command, Box::new(done));
+        } else {
+            let done = move |outcome| note(matches!(outcome, Ok(Outcome::Catalogue(Ok(_)))));
+            self.node.propose(GroupId::CATALOGUE, command, Box::new(done));
         }
     }
 
@@ -272,7 +282,6 @@ impl Progress {
             let LogPosition { index, term } = fork.position;
             let voters = voters.iter().map(|voter| (voter.replica, voter.node)).collect();
             let birth = Birth { parent: group, index, term };
-            tracing::info!(shard = %group, child = %fork.child, "a shard has split");
             cluster.propose_step(live.info.id, SplitStep::End { child: fork.child, birth, voters });
             self.proposed = Some((now, true));
         } else if shard.view().splits == place.splits && self.is_sealed(cluster, shard) {

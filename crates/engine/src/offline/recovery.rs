@@ -8,6 +8,7 @@
 //! alone. The catalogue no longer names its other replicas, so a start drops them before they can
 //! vote. The steward then makes new ones.
 
+mod splits;
 mod survey;
 
 pub use survey::{ReplicaSurvey, Survey};
@@ -19,7 +20,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_storage::{
-    Disk, Log, LogOptions, LogPosition, ManifestStore, Member, Members, Membership, VoteState,
+    Disk, Log, LogEntry, LogOptions, LogPosition, ManifestStore, Member, Members, Membership,
+    VoteState,
 };
 use vicinal_types::{Error, GroupId, NodeId, ReplicaId, Result};
 
@@ -51,6 +53,10 @@ pub struct GroupRecovery {
     pub replicas: Vec<ReplicaSurvey>,
     /// How it goes on.
     pub fate: Fate,
+    /// Its replica is the child of a split, which has yet to take its fork.
+    is_unborn: bool,
+    /// The splits that the log of its replica gets.
+    added: Vec<LogEntry>,
 }
 
 /// How a group goes on.
@@ -90,18 +96,17 @@ impl Recovery {
             term: catalogues.iter().map(|of| of.vote_term.max(of.term)).max().unwrap_or(0) + 1,
         };
         let fate = if is_intact { Fate::Intact } else { Fate::CutBack };
-        let catalogue = GroupRecovery {
-            group: GroupId::CATALOGUE,
-            collection: None,
-            replicas: catalogues,
-            fate,
-        };
-        let mut groups = vec![catalogue];
+        let mut groups = vec![GroupRecovery::new(GroupId::CATALOGUE, None, catalogues, fate)];
         groups.extend(plan_shards(&surveys, &state));
         state.go_on_at(position, &survivors);
         if !is_intact {
-            let seen = groups.iter().map(|of| of.group).max().unwrap_or_default();
+            let seen =
+                groups.iter().map(|of| of.group).fold(splits::last_child(&surveys), Ord::max);
             state.skip_unknown_numbers(seen);
+        }
+        for collection in Vec::from_iter(state.collections().map(|(id, _)| id)) {
+            let (surveys, groups) = (&surveys[..], &mut groups);
+            splits::Ending { surveys, state: &mut state, groups, collection }.run(fate);
         }
         for (turn, of) in groups[1..].iter().enumerate() {
             of.replicas
@@ -114,6 +119,7 @@ impl Recovery {
                 Fate::Emptied => state.begin_anew(of.group, survivors[turn % survivors.len()]),
             }
         }
+        state.resume_declared_splits();
         Ok(Self { survivors, lost_nodes, groups, surveys, state })
     }
 
@@ -128,7 +134,12 @@ impl Recovery {
         let _lock = disk.lock(directory)?;
         let now = Survey::of_locked(disk, directory)?;
         let (node, position) = (now.node(), self.state.applied());
-        if !self.surveys.iter().any(|earlier| now.continues(earlier, position)) {
+        let added = |group: GroupId, last: LogPosition| {
+            let entries =
+                self.groups.iter().filter(|of| of.group == group).flat_map(|of| &of.added);
+            entries.map(|entry| (entry.index, entry.term)).any(|of| of == (last.index, last.term))
+        };
+        if !self.surveys.iter().any(|earlier| now.continues(earlier, position, added)) {
             return Err(Error::invalid(format!(
                 "no survey fits node {node} as it is in {}; if it has run since its survey, survey all survivors again",
                 directory.display()
@@ -137,17 +148,16 @@ impl Recovery {
         let (mut log, _) =
             Log::open(Arc::clone(disk), &directory.join("log"), LogOptions::default())?;
         let cut_back = self.groups[1..].iter().filter(|of| of.fate == Fate::CutBack);
-        for of in cut_back.filter(|of| of.replicas[0].node == node) {
-            let Keeper { member, replica_max } = of.keeper();
-            // Entries up to the members' index count as committed, and cannot change them again.
-            let index = of.replicas[0].index;
-            let members = Members { index, replica_max, ..Members::founders(vec![member]) };
-            log.set_membership(of.group, Membership { own: member.replica, members })?;
+        let own = Vec::from_iter(cut_back.filter(|of| of.replicas[0].node == node));
+        for of in own.iter().filter(|of| !of.is_unborn) {
+            log.set_membership(of.group, of.membership())?;
         }
         log.sync()?;
-        // Between these two steps, a start finds the catalogue ahead of its log and refuses.
+        // From here until its log has moved, a start finds the catalogue ahead of that and refuses.
         let folder = directory.join(GROUPS_DIRECTORY).join(GroupId::CATALOGUE.to_string());
         ManifestStore::open(Arc::clone(disk), &folder)?.0.commit(&self.state.encode())?;
+        own.iter().try_for_each(|of| of.add_splits(&mut log))?;
+        log.sync()?;
         let membership = Membership { own: ReplicaId(node.0), members: self.catalogue_members() };
         log.adopt(GroupId::CATALOGUE, position, membership)?;
         log.set_vote(
@@ -171,6 +181,15 @@ impl Recovery {
 }
 
 impl GroupRecovery {
+    fn new(
+        group: GroupId,
+        collection: Option<(String, String)>,
+        replicas: Vec<ReplicaSurvey>,
+        fate: Fate,
+    ) -> Self {
+        Self { group, collection, replicas, fate, is_unborn: false, added: Vec::new() }
+    }
+
     /// Says in a sentence which data may be lost.
     pub fn loss(&self) -> String {
         let things = match self.group {
@@ -185,6 +204,29 @@ impl GroupRecovery {
             (Fate::CutBack | Fate::Emptied, _) => "all its rows: no replica survives".to_owned(),
             (Fate::Unknown, _) => "all its rows: the catalogue lacks its collection".to_owned(),
         }
+    }
+
+    /// Entries up to the members' index count as committed, and cannot change them again.
+    fn membership(&self) -> Membership {
+        let (Keeper { member, replica_max }, index) = (self.keeper(), self.replicas[0].index);
+        let members = Members { index, replica_max, ..Members::founders(vec![member]) };
+        Membership { own: member.replica, members }
+    }
+
+    /// Writes the splits that the catalogue has, and the log lacks.
+    fn add_splits(&self, log: &mut Log) -> Result<()> {
+        let (group, ReplicaSurvey { index, term, .. }) = (self.group, &self.replicas[0]);
+        if self.is_unborn {
+            log.forget(group)?;
+        }
+        let Some(last) = self.added.last() else { return Ok(()) };
+        if self.is_unborn {
+            log.adopt(group, LogPosition { index: *index, term: *term }, self.membership())?;
+        }
+        if log.state(group).is_none_or(|vote| vote.term < last.term) {
+            log.set_vote(group, VoteState { term: last.term, vote: 0, commit: *index })?;
+        }
+        Ok(log.append(group, &self.added)?)
     }
 
     fn keeper(&self) -> Keeper {
@@ -203,6 +245,10 @@ fn check_survivors(surveys: &[Survey], newest: &Survey, state: &State) -> Result
             format!("nodes {first} and {node} belong to different clusters")
         } else if at > 0 && surveys[at - 1].node() == node {
             format!("node {node} is named twice")
+        } else if survey.forks.is_none() {
+            return Err(Error::invalid(format!(
+                "the survey of node {node} is of an earlier release, which overlooks splits; write it again with this one"
+            )));
         } else if known != Some(survey.incarnation) {
             format!(
                 "node {node} was removed from the cluster, as the catalogue of node {first} says"
@@ -232,18 +278,13 @@ fn plan_shards(surveys: &[Survey], state: &State) -> Vec<GroupRecovery> {
                 Some(newest) if is_known && newest.has_majority_among(&replicas) => Fate::Intact,
                 Some(_) => Fate::CutBack,
             };
-            groups.push(GroupRecovery {
-                group: *group,
-                collection: collection.clone(),
-                replicas,
-                fate,
-            });
+            groups.push(GroupRecovery::new(*group, collection.clone(), replicas, fate));
         }
     }
     let all = surveys.iter().flat_map(|survey| &survey.replicas).map(|of| of.group);
     for group in all.filter(|group| state.is_later(*group)).collect::<BTreeSet<_>>() {
         let replicas = replicas_of(surveys, group, |_| true);
-        groups.push(GroupRecovery { group, collection: None, replicas, fate: Fate::Unknown });
+        groups.push(GroupRecovery::new(group, None, replicas, Fate::Unknown));
     }
     groups
 }

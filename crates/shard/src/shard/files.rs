@@ -8,6 +8,7 @@ mod id_range;
 mod last_schema;
 mod layout;
 mod lending;
+mod lineage;
 mod load;
 mod manifest;
 mod pins;
@@ -24,6 +25,7 @@ pub(crate) use id_range::IdRange;
 pub use last_schema::{LoggedSchema, last_schema};
 pub(crate) use layout::{Layout, MergeStep, digest, digest_of};
 pub(crate) use lending::Described;
+pub use lineage::{Lineage, PassedSplit};
 pub(crate) use load::{open_state, remove_leftovers};
 pub use manifest::applied;
 pub(crate) use manifest::{

@@ -34,6 +34,10 @@ pub struct Footprint {
     pub delete_room: DeleteRoom,
     /// The working set of searches in the chosen indexes.
     pub index_bytes: u64,
+    /// The part of its files that holds the other halves of splits. Other shards link the same files.
+    pub given_bytes: u64,
+    /// The same part of its packs.
+    pub given_far_bytes: u64,
 }
 
 /// What a shard remembers of its visits.
@@ -119,7 +123,10 @@ impl Shard {
             SegmentView::Memory(memory) => memory.bytes() as u64,
             SegmentView::Sealed(sealed) => sealed.interim_bytes(),
         };
+        let (given_bytes, given_far_bytes) = self.given_bytes();
         Footprint {
+            given_bytes,
+            given_far_bytes,
             growing_bytes: self.view().segments.iter().map(of_segment).sum(),
             id_map_bytes: id_maps as u64,
             history_bytes: history as u64,
@@ -179,6 +186,8 @@ impl std::iter::Sum for Footprint {
             unsealed_bytes: sum.unsealed_bytes + more.unsealed_bytes,
             delete_room: sum.delete_room.beside(more.delete_room),
             index_bytes: sum.index_bytes + more.index_bytes,
+            given_bytes: sum.given_bytes + more.given_bytes,
+            given_far_bytes: sum.given_far_bytes + more.given_far_bytes,
         })
     }
 }

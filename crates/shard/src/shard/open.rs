@@ -61,6 +61,7 @@ impl Shard {
             deletions,
             splits: Default::default(),
             fetching: Default::default(),
+            entrance: Arc::default(),
             applied_index: AtomicU64::new(applied.index),
             has_long_texts: AtomicBool::new(has_long_texts),
             has_lost_requests,

@@ -7,7 +7,7 @@
 use super::Shard;
 use super::base::Base;
 use super::files::{ChildState, Layout};
-use super::write::{LiveRow, PastSplit, State};
+use super::write::{LiveRow, PastSplit, SealedState, State};
 use crate::command::Split;
 use crate::command::format::{self, Kind};
 use crate::write::WriteOutcome;
@@ -146,6 +146,22 @@ impl Shard {
         self.view().segments.iter().map(of_segment).sum()
     }
 
+    /// The bytes of its files and of its packs that hold rows which splits have given to other shards.
+    pub(super) fn given_bytes(&self) -> (u64, u64) {
+        let state = self.base.state.read();
+        let of_segment = |(near, far): (u64, u64), sealed: &SealedState| {
+            let up_to = |index| sealed.tombstones_up_to(index).len() as u64;
+            let given: u64 =
+                state.splits.iter().map(|of| up_to(of.index) - up_to(of.index - 1)).sum();
+            let share = |bytes: u64| bytes / u64::from(sealed.view.file.rows.len()).max(1) * given;
+            match given {
+                0 => (near, far),
+                _ => (near + share(sealed.view.file_bytes()), far + share(sealed.view.far_bytes())),
+            }
+        };
+        state.sealed.iter().fold((0, 0), of_segment)
+    }
+
     /// The slot from which half of its live rows lie. `None` if one side would get few.
     pub fn middle_slot(&self) -> Option<u16> {
         let (view, schema) = (self.view(), &self.settings().schema);
@@ -176,7 +192,11 @@ impl Shard {
             state.freeze();
         }
         self.merges.cancel_unpacked(position.index);
-        state.splits.push(PastSplit { index: position.index, slots: split.slots });
+        state.splits.push(PastSplit {
+            index: position.index,
+            slots: split.slots,
+            slot: Some(split.slot),
+        });
         state.has_both_halves = true;
         let growing = state.first_growing();
         let open = Open { split, position, growing, is_forked: false, has_ended: false };

@@ -3,6 +3,7 @@
 mod apply;
 mod copies;
 mod deletions;
+mod entrance;
 mod far_values;
 mod fence;
 mod fetching;
@@ -15,6 +16,8 @@ mod trial;
 mod update;
 
 pub use deletions::Deletions;
+pub use entrance::Entered;
+pub(crate) use entrance::Entrance;
 pub(crate) use far_values::Fetching;
 pub(crate) use fence::Fence;
 pub use live_rows::Applied;

@@ -53,12 +53,15 @@ pub(super) struct RemoteFile {
 }
 
 impl CollectionHandle {
-    /// Pins every shard on one of its replicas. All shards seal their rows at the same time.
-    pub(super) fn pin_replicas(&self, cancel: &Cancel) -> Result<Vec<ShardPin>> {
-        let mut all: Vec<_> = self.routes()?.iter().map(|_| Pinning::default()).collect();
+    /// Pins each of so many shards on one of its replicas. All seal their rows at the same time.
+    pub(super) fn pin_replicas(&self, count: usize, cancel: &Cancel) -> Result<Vec<ShardPin>> {
+        let mut all: Vec<_> = (0..count).map(|_| Pinning::default()).collect();
         loop {
-            let mut pause = POLL_PAUSE;
-            for (route, pinning) in self.routes()?.iter().zip(&mut all) {
+            let (mut pause, routes) = (POLL_PAUSE, self.routes()?);
+            if routes.len() != count {
+                return Err(Error::unavailable("a shard has split meanwhile"));
+            }
+            for (route, pinning) in routes.iter().zip(&mut all) {
                 cancel.check()?;
                 let Err(error) = self.go_on_pinning(route, pinning) else { continue };
                 (pinning.chosen, pause) = (None, RETRY_PAUSE);

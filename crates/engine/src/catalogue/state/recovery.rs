@@ -1,7 +1,7 @@
 //! The changes that a loss makes to the documents. A recovery makes them outside the log.
 
 use super::copies::Copies;
-use super::{Entry, Place, State};
+use super::{Birth, Entry, Place, State};
 use std::sync::Arc;
 use vicinal_shard::LoggedSchema;
 use vicinal_storage::{LogPosition, Member};
@@ -69,6 +69,52 @@ impl State {
         }
     }
 
+    /// Takes a number that no group has had.
+    pub(crate) fn take_group(&mut self) -> GroupId {
+        self.next_group += 1;
+        GroupId(self.next_group - 1)
+    }
+
+    /// Ends a split that its parent has been through, and says whether there is a child now. Without the
+    /// child's first slot the parent keeps all slots.
+    pub(crate) fn end_lost_split(&mut self, child: Option<(u16, GroupId)>, birth: Birth) -> bool {
+        let Some(parent) = self.place_of(birth.parent) else { return false };
+        (parent.splits, parent.splitting) = (parent.splits + 1, None);
+        let halves = child.and_then(|(slot, child)| Some((parent.slots.split_at(slot)?, child)));
+        let Some(((lower, upper), child)) = halves else { return false };
+        parent.slots = lower;
+        let mut place = Place::new(child, upper, parent.copies.of_child(&[]));
+        (place.splits, place.birth) = (parent.splits, Some(birth));
+        let entry = self.entry_of(birth.parent).expect("it has the parent");
+        entry.places.insert(place);
+        let count = u32::try_from(entry.places.len()).expect("shards are few");
+        entry.spec.shards = entry.spec.shards.max(count);
+        true
+    }
+
+    /// Makes one replica the only founder of a child.
+    pub(crate) fn begin_child(&mut self, child: GroupId, birth: Birth, founder: Member) {
+        if let Some(place) = self.place_of(child) {
+            let version = place.copies.version;
+            place.copies = place.copies.of_child(&[(founder.replica, founder.node)]);
+            (place.copies.version, place.birth) = (version, Some(birth));
+        }
+    }
+
+    /// Sets the split count of a shard to that of its replica.
+    pub(crate) fn count_splits(&mut self, group: GroupId, splits: usize) {
+        if let Some(place) = self.place_of(group) {
+            place.splits = u32::try_from(splits).expect("each split adds a shard");
+        }
+    }
+
+    /// Marks the splits that collections need to have their declared shards.
+    pub(crate) fn resume_declared_splits(&mut self) {
+        for id in Vec::from_iter(self.collections.keys().copied()) {
+            self.begin_declared_splits(id);
+        }
+    }
+
     /// Gives the slots of a shard to a new, empty one on a node.
     pub(crate) fn begin_anew(&mut self, group: GroupId, node: NodeId) {
         self.found_anew(group, vec![node]);
@@ -80,8 +126,7 @@ impl State {
         if let Some(entry) = self.entry_of(group) {
             entry.restored = None;
         }
-        let new = GroupId(self.next_group);
-        self.next_group += 1;
+        let new = self.take_group();
         if let Some(place) = self.place_of(group) {
             *place = Place::new(new, place.slots, Copies::founded(founders));
         }

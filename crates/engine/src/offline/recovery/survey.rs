@@ -4,10 +4,11 @@ use crate::catalogue::{State, folder_of};
 use crate::offline::verify::read_catalogue;
 use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_cluster::Incarnation;
-use vicinal_shard::{LoggedSchema, last_schema};
+use vicinal_shard::{Findings, Lineage, LoggedSchema, fork_folder, last_schema};
 use vicinal_storage::{Disk, Identity, LogInspection, LogPosition, Member, Members};
 use vicinal_types::{Error, GroupId, NodeId, ReplicaId, Result};
 
@@ -21,6 +22,17 @@ pub struct Survey {
     catalogue: String,
     /// The catalogue's replica comes first. Replicas that still wait for their seed are left out.
     pub(super) replicas: Vec<ReplicaSurvey>,
+    /// None in the survey of a release that does not look at splits.
+    pub(super) forks: Option<Vec<ForkSurvey>>,
+}
+
+/// The first files of a split's child, which has no replica on this node yet.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct ForkSurvey {
+    pub(super) child: GroupId,
+    /// The replica whose folder has them already, or has some of them.
+    pub(super) replica: Option<ReplicaId>,
+    pub(super) lineage: Lineage,
 }
 
 /// The state of one replica on a stopped node.
@@ -44,6 +56,8 @@ pub struct ReplicaSurvey {
     /// The sets of voters that are in force, or that later entries of its log would put in force.
     electorates: Vec<Vec<ReplicaId>>,
     pub(super) schema: Option<LoggedSchema>,
+    #[serde(default)]
+    pub(super) lineage: Lineage,
 }
 
 impl Survey {
@@ -77,15 +91,19 @@ impl Survey {
         // An interrupted recovery leaves the documents ahead of the log.
         let applied = state.applied();
         (own.term, own.index) = (own.term, own.index).max((applied.term, applied.index));
-        let mut replicas = vec![own];
+        let (mut replicas, groups) = (vec![own], directory.join(GROUPS_DIRECTORY));
         for group in log.groups().into_iter().filter(|group| *group != GroupId::CATALOGUE) {
             let Some(mut replica) = ReplicaSurvey::of(&log, group, node)? else { continue };
-            let folder = directory.join(GROUPS_DIRECTORY).join(folder_of(group, replica.replica));
-            replica.schema = last_schema(disk, &folder, &log, group)?;
+            let folder = groups.join(folder_of(group, replica.replica));
+            // A recovery may write the log of a child before that has its files.
+            let Some(lineage) = Lineage::of_replica(disk, &folder, &log, group)? else { continue };
+            (replica.schema, replica.lineage) = (last_schema(disk, &folder, &log, group)?, lineage);
             replicas.push(replica);
         }
+        let has_replica = |child| replicas.iter().any(|of| of.group == child);
+        let forks = Some(ForkSurvey::all(disk, &groups, &log, has_replica)?);
         let catalogue = String::from_utf8_lossy(&state.encode()).into_owned();
-        Ok(Self { cluster, node, incarnation, catalogue, replicas })
+        Ok(Self { cluster, node, incarnation, catalogue, replicas, forks })
     }
 
     pub(super) fn state(&self) -> Result<State> {
@@ -96,12 +114,21 @@ impl Survey {
     }
 
     /// Whether this is the node of an earlier survey and has not run since. Its catalogue may have
-    /// been moved to `recovered`.
-    pub(super) fn continues(&self, earlier: &Self, recovered: LogPosition) -> bool {
+    /// been moved to `recovered`, and the logs of its shards may have got the splits that were `added`.
+    pub(super) fn continues(
+        &self,
+        earlier: &Self,
+        recovered: LogPosition,
+        added: impl Fn(GroupId, LogPosition) -> bool,
+    ) -> bool {
         let place = |of: &ReplicaSurvey| (of.group, of.replica, of.term, of.index);
         let is_same = |(now, then): (&ReplicaSurvey, &ReplicaSurvey)| {
             let is_recovered = (now.term, now.index) == (recovered.term, recovered.index);
-            place(now) == place(then) || (now.group == GroupId::CATALOGUE && is_recovered)
+            let last = LogPosition { index: now.index, term: now.term };
+            place(now) == place(then)
+                || (now.group == GroupId::CATALOGUE && is_recovered)
+                || ((now.group, now.replica) == (then.group, then.replica)
+                    && added(now.group, last))
         };
         (self.incarnation, self.replicas.len()) == (earlier.incarnation, earlier.replicas.len())
             && self.replicas.iter().zip(&earlier.replicas).all(is_same)
@@ -118,7 +145,66 @@ impl std::fmt::Debug for Survey {
     }
 }
 
+impl ForkSurvey {
+    fn all(
+        disk: &Arc<dyn Disk>,
+        groups: &Path,
+        log: &LogInspection,
+        has_replica: impl Fn(GroupId) -> bool,
+    ) -> Result<Vec<Self>> {
+        let names = Findings { disk: Arc::clone(disk), files: Vec::new() }.names(groups)?;
+        let replica_of = |name: &str| {
+            let (group, replica) = name.split_once('.').unwrap_or((name, "1"));
+            Some((GroupId(group.parse().ok()?), ReplicaId(replica.parse().ok()?)))
+        };
+        let folders = Vec::from_iter(names.iter().filter_map(|name| replica_of(name)));
+        let forked = names.iter().filter_map(|name| name.strip_prefix("fork-")?.parse().ok());
+        let children = folders.iter().map(|(group, _)| *group).chain(forked.map(GroupId));
+        let mut forks = Vec::new();
+        for child in BTreeSet::from_iter(children) {
+            if child == GroupId::CATALOGUE || has_replica(child) {
+                continue;
+            }
+            let awaits_seed = log.membership(child).is_some_and(|it| it.members.voters.is_empty());
+            let own = folders.iter().filter(|of| of.0 == child).map(|(_, replica)| *replica).max();
+            let read = |name: String| Lineage::of_folder(disk, &groups.join(name));
+            let taken = own.map(|replica| read(folder_of(child, replica))).transpose()?.flatten();
+            // Such a folder never takes a fork.
+            let is_empty = awaits_seed || taken.as_ref().is_some_and(|it| it.splits.is_empty());
+            let lineage = match taken.filter(|_| !is_empty) {
+                Some(taken) => Some(taken),
+                None => read(fork_folder(child))?,
+            };
+            let replica = own.filter(|_| !is_empty);
+            forks.extend(lineage.map(|lineage| Self { child, replica, lineage }));
+        }
+        Ok(forks)
+    }
+}
+
 impl ReplicaSurvey {
+    /// The first replica of a child, which begins with the last split of a lineage.
+    pub(super) fn of_child(
+        group: GroupId,
+        Member { replica, node }: Member,
+        lineage: Lineage,
+    ) -> Self {
+        Self {
+            group,
+            node,
+            term: lineage.term,
+            index: lineage.index,
+            voters: vec![node],
+            learners: Vec::new(),
+            replica,
+            replica_max: replica,
+            vote_term: lineage.term,
+            electorates: Vec::new(),
+            schema: None,
+            lineage,
+        }
+    }
+
     /// Returns `None` for a replica that still waits for its seed.
     fn of(log: &LogInspection, group: GroupId, node: NodeId) -> Result<Option<Self>> {
         let (replica, members) = match log.membership(group) {
@@ -159,6 +245,7 @@ impl ReplicaSurvey {
                 .map(|set| set.iter().map(|member| member.replica).collect())
                 .collect(),
             schema: None,
+            lineage: Lineage::default(),
         }))
     }
 

@@ -7,7 +7,7 @@ use crate::segments::snapshot::{keep, restore, take};
 use std::path::Path;
 use vicinal_engine::{Engine, NodeState, RestoreAs};
 use vicinal_storage::{Disk as _, SimDisk};
-use vicinal_types::{Cancel, CollectionSpec, ErrorKind, NodeId};
+use vicinal_types::{Cancel, CollectionSpec, ErrorKind, NodeId, Replication, Scaling};
 
 /// Writes through any node, and returns the rows that result.
 fn fill(engine: &Engine) -> Vec<(i64, i64)> {
@@ -71,6 +71,25 @@ fn a_snapshot_of_one_node_gets_copies_in_a_cluster() {
     upsert(&cluster.node(1), &[70], 2).expect("a write while it is copied");
     expected.push((70, 2));
     (1..=3).for_each(|node| cluster.wait_rows(node, &expected));
+}
+
+#[test]
+fn a_strict_collection_that_is_restored_answers_no_write_from_one_copy() {
+    let (_, single) = alone();
+    let scaling =
+        Scaling { replication: Replication::Sync, sync_strict: true, ..Scaling::default() };
+    single
+        .create_collection("", CollectionSpec { scaling, ..sharded(1) }, None)
+        .expect("a declaration");
+    fill(&single);
+    let kept = take(&single);
+    single.close();
+    let cluster = Cluster::of(3);
+    restore(&cluster.node(3), &kept, &RestoreAs::default()).expect("a restore");
+    until("a write is answered", || {
+        let copies = upsert(&cluster.node(3), &[70], 2).ok().and_then(|outcome| outcome.copies);
+        copies.inspect(|copies| assert_eq!((copies.synced, copies.voters), (3, 3))).is_some()
+    });
 }
 
 #[test]

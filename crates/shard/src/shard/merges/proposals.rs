@@ -59,18 +59,26 @@ impl Merges {
             return false;
         }
         drop(queue);
-        let Some(Merge { segments, reason, tenant }) = next() else {
+        let Some(merge) = next() else {
             return true;
         };
-        let (as_of, is_rewrite) = (self.base.state.read().durable, reason != MergeReason::Small);
+        let (as_of, is_rewrite) =
+            (self.base.state.read().durable, merge.reason != MergeReason::Small);
         if !self.has_fence_at(as_of) {
             return true;
+        }
+        // A merge as of an entry before a split would do nothing, so the files must pass that first.
+        if self.base.state.read().splits.last().is_some_and(|split| as_of < split.index) {
+            self.base.freeze_if(|state| state.memory[0].frozen_at.is_none());
+            return false;
         }
         let waits = is_quiet && !is_rewrite && self.is_rewriting();
         if waits || std::mem::replace(&mut self.queue.lock().proposing.is_under_way, true) {
             return false;
         }
-        let is_far = self.goes_far(&segments);
+        // A split cancels a far step without a pack. One that needs none may be done on some replicas by then.
+        let is_far = self.goes_far(&merge.segments) && self.keeps_rows((&merge).into(), as_of);
+        let Merge { segments, tenant, .. } = merge;
         let decision =
             Decision::Merge { after, inputs: segments, as_of, is_rewrite, is_far, tenant };
         let this = Arc::downgrade(self);

@@ -8,6 +8,7 @@
 
 use super::Merges;
 use super::output::{Input, Output};
+use super::tenants::Sources;
 use super::{Deletions, Planned, Queue, names};
 use crate::background::{Background, WorkBytes};
 use crate::shard::base::Decision;
@@ -243,10 +244,14 @@ impl Merges {
 
     /// Whether a step waits for the leader's upload. One that keeps no row needs none.
     fn lacks_pack(&self, step: &MergeStep) -> bool {
-        let copied = || self.copied(step.into(), Deletions::UpTo(step.as_of));
+        step.is_far && step.pack.is_none() && self.keeps_rows(step.into(), step.as_of)
+    }
+
+    /// Whether a merge keeps any row, if it leaves out the deletions up to an index.
+    pub(super) fn keeps_rows(&self, sources: Sources<'_>, as_of: u64) -> bool {
         let has_rows =
             |(view, deleted): &(SealedView, Vec<u32>)| view.live_count() > 0 || !deleted.is_empty();
-        step.is_far && step.pack.is_none() && copied().iter().any(has_rows)
+        self.copied(sources, Deletions::UpTo(as_of)).iter().any(has_rows)
     }
 
     fn step_cost(&self, step: &MergeStep) -> WorkBytes {

@@ -145,6 +145,8 @@ impl Shard {
     pub fn applied(&self, position: LogPosition) {
         let mut state = self.base.state.write();
         state.applied = state.applied.max(position);
+        drop(state);
+        self.entrance.note_applied(position.term, position.index);
     }
 
     fn decode(&self, command: &Committed) -> (Envelope, Write) {

@@ -71,6 +71,9 @@ pub(crate) struct PastSplit {
     pub(crate) index: u64,
     /// The slots before it.
     pub(crate) slots: SlotRange,
+    /// The child's first slot, for a recovery whose catalogue lacks the split. Not all manifests have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) slot: Option<u16>,
 }
 
 /// Where a live row is.
