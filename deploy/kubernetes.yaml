@@ -103,9 +103,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A node is ready once it has caught up. The loss of another does not take it out of service.
+          # A node is ready once it has caught up. It leaves the Service while it reaches no majority.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?writes", port: http}
             periodSeconds: 2
             timeoutSeconds: 2
           # The server takes its memory budget from the limit.

@@ -15,5 +15,5 @@
 mod sweep;
 mod trace;
 
-pub use sweep::{check_repeats, first_finding, sweep};
+pub use sweep::{check_repeats, find_planted, first_finding, sweep};
 pub use trace::Trace;

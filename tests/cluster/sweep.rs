@@ -82,6 +82,22 @@ pub fn first_finding(
     seeds.find_map(|seed| Some((seed, attempt(seed, &run).err()?)))
 }
 
+/// The first of the seeds that finds a planted bug, and its message. `run` hears whether to plant it.
+///
+/// # Panics
+/// If no seed finds anything, or if that seed finds something without the bug too.
+pub fn find_planted(
+    bug: impl std::fmt::Debug,
+    seeds: Range<u64>,
+    run: impl Fn(u64, bool, &mut Trace),
+) -> (u64, String) {
+    let found = first_finding(seeds, |seed, trace| run(seed, true, trace));
+    let (seed, how) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
+    let without = first_finding(seed..seed + 1, |seed, trace| run(seed, false, trace));
+    assert_eq!(without, None, "the finding of {bug:?} has another cause");
+    (seed, how)
+}
+
 impl Plan {
     fn of_environment(seeds_default: u64) -> Self {
         let first: u64 = setting("VICINAL_SIM_SEED").unwrap_or(0);

@@ -120,6 +120,8 @@ def test_a_snapshot_is_restored(db: Database, line: Collection, tmp_path: Path) 
     assert db["old"].count() == 100
     db.delete_snapshot(snapshot["id"], store=tmp_path)
     assert db.snapshots(store=tmp_path) == []
+    everything = db.create_snapshot(store=tmp_path, all_databases=True)
+    assert {"line", "old"} <= {found["collection"] for found in everything["collections"]}
 
 
 def test_errors_have_a_class_and_the_text_of_the_server(db: Database, line: Collection) -> None:

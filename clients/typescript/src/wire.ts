@@ -2026,6 +2026,16 @@ export type vicinal_v1_BoolValues = {
   values?: Array<boolean> | undefined;
 };
 
+/** A fault that one node sees on its way to another. */
+export type vicinal_v1_BrokenLink = {
+  fromNode?: string | undefined;
+  /** `entries` or `files`, if only the large messages of that lane are lost. Empty if the link is cut. */
+  lane?: string | undefined;
+  /** The same as a sentence. */
+  text?: string | undefined;
+  toNode?: string | undefined;
+};
+
 export type vicinal_v1_CacheWindow = {
   cache?: string | undefined;
   hits?: string | undefined;
@@ -2293,7 +2303,7 @@ export type vicinal_v1_CreateKeyResponse = {
 export type vicinal_v1_CreateSnapshotRequest = {
   /** Names or aliases; empty for all collections of the database. Each shard is captured at one moment between the call and the first bytes written. That moment differs between shards. */
   collections?: Array<string> | undefined;
-  /** Default: `default`. */
+  /** Default: `default`. `*` stands for all databases that the caller may manage, and takes no `collections`. */
   database?: string | undefined;
   /** Free text to identify the snapshot; at most 1,024 bytes. */
   label?: string | undefined;
@@ -3758,7 +3768,7 @@ export type vicinal_v1_RestartCheckResponse = {
 export type vicinal_v1_RestoreSnapshotRequest = {
   /** Whether to restore aliases too. An alias that points elsewhere is moved. */
   aliases?: boolean | undefined;
-  /** The original name of the collection to restore; empty for all. */
+  /** The original name of the collection to restore; empty for all. If several databases of the snapshot have that name, write `DATABASE/NAME`. */
   collection?: string | undefined;
   /** The new name; empty to keep the original. Allowed only when restoring one collection. */
   intoCollection?: string | undefined;
@@ -4581,6 +4591,8 @@ export type vicinal_v1_StatsResponse = {
 export type vicinal_v1_StatusRequest = { [key: string]: never };
 
 export type vicinal_v1_StatusResponse = {
+  /** The faults between nodes that run. A cluster with any is not whole. */
+  brokenLinks?: Array<vicinal_v1_BrokenLink> | undefined;
   /** Equal on all nodes of a cluster. */
   clusterId?: string | undefined;
   /** Whether every shard has a leader and all the replicas that the nodes allow, and nothing moves. */

@@ -88,6 +88,11 @@ fn follow(bar: &ProgressBar) -> impl FnMut(&SnapshotProgress) {
     }
 }
 
+/// A collection's name, with its database unless that is the default one.
+fn shown(database: &str, collection: &str) -> String {
+    if database == "default" { collection.to_owned() } else { format!("{database}/{collection}") }
+}
+
 /// A count with its noun.
 fn plural(count: u64, noun: &str) -> String {
     let end = if count == 1 { "" } else { "s" };

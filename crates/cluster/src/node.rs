@@ -23,6 +23,7 @@ pub use reads::Freshness;
 pub use runner::NodeThread;
 pub use shared::{GroupStatus, NodeCounts};
 
+use crate::replica::Successor;
 use crate::{Ack, Acked, CatchUpError, Done, GroupStart, Incarnation, MemberChange, ProposeError};
 use crate::{ReceiveError, StartError, StateMachine};
 use apply_queue::ApplyQueue;
@@ -213,7 +214,13 @@ impl<S: StateMachine> Node<S> {
     /// Asks a voter to take over a group that this node leads. Proposals wait meanwhile, for one
     /// election timeout at most. [`status`](Self::status) shows whether it worked.
     pub fn hand_over(&self, group: GroupId, to: ReplicaId) {
-        self.inner.inbox.push(Command::HandOver { group, to });
+        self.inner.inbox.push(Command::HandOver { group, to: Successor::CaughtUp(to) });
+    }
+
+    /// Asks the voter with the most entries to stand at once, although it may lack some. This is for a
+    /// leader whose entries do not arrive. Those that are not committed may be lost.
+    pub fn give_way(&self, group: GroupId) {
+        self.inner.inbox.push(Command::HandOver { group, to: Successor::Foremost });
     }
 
     /// Lets the log drop the group's entries up to a position whose effects are durable elsewhere.

@@ -114,6 +114,15 @@ pub(crate) enum ApplyRoom {
     Full,
 }
 
+/// The voter that should lead next.
+#[derive(Clone, Copy)]
+pub(crate) enum Successor {
+    /// This one, once it has all entries.
+    CaughtUp(ReplicaId),
+    /// The one with the most entries, at once.
+    Foremost,
+}
+
 /// One group's Raft state on this node.
 pub(crate) struct Replica {
     pub(crate) output: Output,
@@ -238,6 +247,16 @@ impl Replica {
     pub(crate) fn hand_over(&mut self, to: ReplicaId) {
         if self.is_leader() {
             self.raw.transfer_leader(to.0);
+        }
+    }
+
+    /// Asks the voter with the most entries to stand. It can win without this replica's vote.
+    pub(crate) fn give_way(&mut self) {
+        let others = self.members.voters.iter().filter(|voter| **voter != self.own);
+        let heard =
+            others.map(|voter| voter.replica).filter(|it| self.was_heard(*it, SILENCE_TICKS));
+        if let Some(voter) = heard.max_by_key(|it| self.matched(*it)).filter(|_| self.is_leader()) {
+            self.send(voter, Body::TakeOver);
         }
     }
 

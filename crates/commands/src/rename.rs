@@ -28,7 +28,7 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
         let Args { target, new_name, to_database } = args;
-        let database = to_database.as_ref().unwrap_or(&target.connection.database);
+        let database = to_database.as_deref().unwrap_or(target.connection.database());
         target.connect().await?.move_to(database, new_name).await?;
         let name = &target.collection;
         output::note(format_args!("`{name}` is now `{new_name}` in database `{database}`"));

@@ -7,6 +7,7 @@ mod facts;
 mod forwarding;
 mod keeper;
 mod leading;
+mod links;
 mod members;
 mod poll;
 mod reception;
@@ -49,6 +50,7 @@ pub(crate) struct Cluster {
     /// Gives all commands of this node their times.
     pub(crate) times: Arc<CommandClock>,
     forwarded: forwarding::Forwarded,
+    links: links::Links,
     splits: splitter::Splits,
     poll: poll::Poll,
     waits: waits::Waits,
@@ -87,6 +89,7 @@ impl Cluster {
             times: Arc::new(CommandClock::new(Arc::clone(&options.clock))),
             forwarded: forwarding::Forwarded::new(options.write_bytes_waiting_max),
             splits: splitter::Splits::new(options.write_bytes_waiting_max),
+            links: links::Links::default(),
             poll: poll::Poll::default(),
             waits: waits::Waits::default(),
             condition: condition::Condition::new(options),

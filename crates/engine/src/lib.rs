@@ -82,7 +82,8 @@ pub use offline::verify::{Verification, give_up_damaged, verify};
 pub use options::{Compaction, EngineOptions};
 pub use paging::marks::MergedPage;
 pub use peers::{
-    Applicant, CallLane, Calls, ClusterOptions, Contact, KnownNode, Standing, Welcome,
+    Applicant, BrokenLink, CallLane, Calls, ClusterOptions, Contact, KnownNode, LinkFault,
+    Standing, Welcome,
 };
 pub use reads::aggregate::{
     Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder,

@@ -3,12 +3,14 @@
 mod calls;
 mod clocks;
 pub(crate) mod format;
+mod links;
 mod processes;
 mod reports;
 mod roster;
 
 pub use calls::{CallLane, Calls, ClusterOptions};
 pub(crate) use clocks::WallTime;
+pub use links::{BrokenLink, LinkFault};
 pub(crate) use processes::{AcceptedOnly, Bar, Processes, UNNUMBERED};
 pub(crate) use reports::{Board, MembersReport, ReplicaReport, Report};
 pub use roster::{Applicant, Contact, KnownNode, Standing, Welcome};

@@ -41,7 +41,9 @@ pub struct NodeFacts {
 pub enum Health {
     /// It may be given replicas.
     Fit,
-    /// It keeps its replicas and gets no more. It may be restarting, or short of room.
+    /// It runs, and its disk is full. It gets no more replicas, and is the first to give some away.
+    Full,
+    /// It keeps its replicas and gets no more. It may be restarting, or short of memory.
     Unfit,
     /// It has been silent for so long that its replicas are replaced.
     Lost,
@@ -192,9 +194,9 @@ impl<'a> Placement<'a> {
         wishes
     }
 
-    /// Whether every node that should hold replicas can take more.
-    pub fn are_nodes_fit(&self) -> bool {
-        self.usable().all(|node| node.health == Health::Fit)
+    /// Whether every node that should hold replicas can take more, or lacks only the disk space.
+    pub fn are_nodes_calm(&self) -> bool {
+        self.usable().all(|node| matches!(node.health, Health::Fit | Health::Full))
     }
 
     /// Whether every shard has a leader and its wished members.
@@ -202,11 +204,18 @@ impl<'a> Placement<'a> {
         self.shards.iter().all(|shard| shard.is_settled && shard.leader.is_some())
     }
 
-    /// The move from the fullest node to the emptiest that brings them closest to each other.
+    /// The move to the emptiest node, from one whose disk is full or else from the fullest.
     pub fn balancing_move(&self) -> Option<(GroupId, Wish)> {
         let bytes = |node: &&NodeFacts| self.load(node.node).bytes;
-        let (full, empty) = (self.usable().max_by_key(bytes)?, self.usable().min_by_key(bytes)?);
-        let gap = bytes(&full) - bytes(&empty);
+        let empty = self.usable().filter(|node| node.health == Health::Fit).min_by_key(bytes)?;
+        let short = self.usable().filter(|node| node.health == Health::Full);
+        short.chain(self.usable().max_by_key(bytes)).find_map(|full| self.move_between(full, empty))
+    }
+
+    /// The move that brings two nodes closest to each other.
+    fn move_between(&self, full: &NodeFacts, empty: &NodeFacts) -> Option<(GroupId, Wish)> {
+        let bytes = |node: &&NodeFacts| self.load(node.node).bytes;
+        let gap = bytes(&full).checked_sub(bytes(&empty))?;
         let is_movable = |shard: &&ShardFacts| {
             let others: Vec<_> = shard.holders().filter(|node| *node != full.node).collect();
             !shard.is_pinned

@@ -26,9 +26,9 @@ pub struct Connection {
     )]
     pub address: String,
 
-    /// The database that holds the collection.
-    #[arg(long, env = "VICINAL_DATABASE", default_value = "default", value_name = "NAME")]
-    pub database: String,
+    /// The database that holds the collection. Default: `default`.
+    #[arg(long, env = "VICINAL_DATABASE", value_name = "NAME")]
+    pub database: Option<String>,
 
     /// Compress long requests and answers by zstd. It pays for texts on a slow network.
     #[arg(long)]
@@ -52,9 +52,14 @@ pub struct Target {
 }
 
 impl Connection {
+    /// The database that was named, or else the default one.
+    pub fn database(&self) -> &str {
+        self.database.as_deref().unwrap_or("default")
+    }
+
     /// Returns a client's builder with these flags.
     pub fn builder(&self) -> Result<ClientBuilder, Failure> {
-        let builder = self.credentials.builder()?.database(&self.database);
+        let builder = self.credentials.builder()?.database(self.database());
         Ok(if self.compress { builder.compress() } else { builder })
     }
 

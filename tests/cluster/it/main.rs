@@ -38,14 +38,11 @@ fn a_seed_repeats_exactly() {
 
 #[test]
 fn every_planted_bug_is_found() {
-    let missed = vicinal_storage::Bug::OF_CLUSTERS.into_iter().filter(|bug| {
-        let plant = |disk: &SimDisk| disk.plant(Some(*bug));
-        let run = |seed, trace: &mut _| World::run(seed, trace, &plant);
-        let finding = vicinal_cluster_tests::first_finding(0..SEEDS, run);
-        if let Some((seed, text)) = &finding {
-            println!("{bug:?}: found by seed {seed}: {}", text.lines().next().unwrap_or_default());
-        }
-        finding.is_none()
-    });
-    assert_eq!(missed.collect::<Vec<_>>(), []);
+    for bug in vicinal_storage::Bug::OF_CLUSTERS {
+        let (seed, text) =
+            vicinal_cluster_tests::find_planted(bug, 0..SEEDS, |seed, is_on, trace| {
+                World::run(seed, trace, &|disk: &SimDisk| disk.plant(is_on.then_some(bug)));
+            });
+        println!("{bug:?}: found by seed {seed}: {}", text.lines().next().unwrap_or_default());
+    }
 }

@@ -16,12 +16,13 @@ async def create_snapshot(
     *,
     store: FilePath = "",
     label: str = "",
+    all_databases: bool = False,
     progress: Progress = None,
 ) -> Snapshot:
-    """Takes a snapshot of some collections, or of all."""
+    """Takes a snapshot of some collections, of all in this database, or of `all_databases`."""
     request: Message = {
         "store": os.fspath(store),
-        "database": channel_of(self).settings.database,
+        "database": "*" if all_databases else channel_of(self).settings.database,
         "collections": listed(collections),
         "label": label,
     }

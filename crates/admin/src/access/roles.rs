@@ -187,7 +187,7 @@ impl GrantArgs {
         if self.on == "*" || self.on.contains('/') {
             return self.on.clone();
         }
-        format!("{}/{}", self.connection.database, self.on)
+        format!("{}/{}", self.connection.database(), self.on)
     }
 
     fn words(&self) -> String {

@@ -5,8 +5,8 @@ use super::flags::Args;
 use super::waiting::Patience;
 use serde_json::{Value, json};
 use vicinal_client::proto::{
-    ClusterNode, FeatureLevel, MoveStatus, NodeState, ReplicaRole, ReplicaStatus, ShardStatus,
-    Shortage, StatusResponse,
+    BrokenLink, ClusterNode, FeatureLevel, MoveStatus, NodeState, ReplicaRole, ReplicaStatus,
+    ShardStatus, Shortage, StatusResponse,
 };
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
@@ -127,6 +127,7 @@ fn findings(status: &StatusResponse) -> Vec<String> {
             found.push(format!("{name} has no leader"));
         }
     }
+    found.extend(status.broken_links.iter().map(|link| link.text.clone()));
     for node in &status.nodes {
         if node.successor != 0 {
             let (old, new) = (node.node_id, node.successor);
@@ -355,6 +356,10 @@ fn role_name(replica: &ReplicaStatus) -> &'static str {
     }
 }
 
+fn link_json(of: &BrokenLink) -> Value {
+    json!({ "from": of.from_node, "to": of.to_node, "lane": of.lane, "text": of.text })
+}
+
 fn json_of(status: &StatusResponse) -> Value {
     let FeatureLevel { in_force, is_held } = status.level.unwrap_or_default();
     let or_null = |node: u64| (node != 0).then_some(node);
@@ -401,6 +406,7 @@ fn json_of(status: &StatusResponse) -> Value {
         "node_id": status.node_id, "level": in_force, "is_held": is_held,
         "is_whole": status.is_whole, "cluster_id": cluster_id(status),
         "skipped_sweep": status.skipped_sweep, "store_failure": status.store_failure,
+        "broken_links": status.broken_links.iter().map(link_json).collect::<Value>(),
         "shortages": status.shortages.iter().map(shortage).collect::<Value>(),
         "nodes": status.nodes.iter().map(node).collect::<Value>(),
         "shards": status.shards.iter().map(shard).collect::<Value>(),

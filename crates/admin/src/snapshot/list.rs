@@ -1,6 +1,6 @@
 //! `vicinal snapshot list`.
 
-use super::Store;
+use super::{Store, shown};
 use serde_json::{Value, json};
 use vicinal_client::proto::Snapshot;
 use vicinal_terminal::connection::block_on;
@@ -51,7 +51,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
 
 fn cells(snapshot: &Snapshot) -> [String; 6] {
     let of = &snapshot.collections;
-    let names: Vec<_> = of.iter().map(|of| of.collection.as_str()).collect();
+    let names: Vec<_> = of.iter().map(|of| shown(&of.database, &of.collection)).collect();
     let label = if snapshot.damage.is_empty() { &snapshot.label } else { &snapshot.damage };
     [
         snapshot.id.clone(),

@@ -1,6 +1,7 @@
 //! `vicinal snapshot restore`.
 
-use super::{Store, follow, plural};
+use super::{Store, follow, plural, shown};
+use crate::cluster::{Patience, lack};
 use serde_json::json;
 use vicinal_client::proto::RestoreSnapshotRequest;
 use vicinal_terminal::connection::block_on;
@@ -22,7 +23,7 @@ pub(crate) struct Args {
     #[arg(value_name = "SNAPSHOT")]
     snapshot: String,
 
-    /// The original name of the collection to restore. Default: all collections in the snapshot.
+    /// The original name of the collection to restore, or DATABASE/NAME. Default: all collections in the snapshot.
     #[arg(long, short = 'c', value_name = "NAME")]
     collection: Option<String>,
 
@@ -37,6 +38,13 @@ pub(crate) struct Args {
     /// Also restore aliases. An alias that points elsewhere is moved.
     #[arg(long)]
     aliases: bool,
+
+    /// In a cluster: wait until it is whole, so that the collections have all their copies.
+    #[arg(long)]
+    wait: bool,
+
+    #[command(flatten)]
+    patience: Patience,
 
     /// Print JSON, one line per collection.
     #[arg(long)]
@@ -67,10 +75,13 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
             }
             output::line(format_args!(
                 "restored `{}`: {}, {}",
-                of.collection,
+                shown(&of.database, &of.collection),
                 plural(of.rows, "row"),
                 output::bytes(of.bytes)
             ))?;
+        }
+        if args.wait {
+            args.patience.until(|| client.cluster_status(), |status| lack(status, 0)).await?;
         }
         Ok(())
     })

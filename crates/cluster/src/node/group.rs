@@ -6,13 +6,13 @@ use super::reads::Reads;
 use super::reply::Reply;
 use super::shared::GroupShared;
 use super::stand_in::Post;
-use crate::replica::{ApplyRoom, Replica, ReplicaError};
+use crate::replica::{ApplyRoom, Replica, ReplicaError, Successor};
 use crate::{MemberChange, ProposeError};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 use vicinal_storage::{LogPosition, Members};
-use vicinal_types::{GroupId, ReplicaId};
+use vicinal_types::GroupId;
 
 /// This thread's state for one group.
 pub(super) struct Group<O> {
@@ -27,7 +27,7 @@ pub(super) struct Group<O> {
     /// The change of members that is under way, and its first entry.
     changing: Option<(LogPosition, Reply<Members>)>,
     /// The voter that should take over the leadership.
-    pub(super) successor: Option<ReplicaId>,
+    pub(super) successor: Option<Successor>,
     pub(super) reads: Reads,
     /// The position to purge up to, once the entries are applied and followers have them.
     pub(super) purge_later: Option<LogPosition>,
@@ -116,8 +116,10 @@ impl<O> Group<O> {
         let turn = Turn { room: self.room(turn.room), ..turn };
         self.proposed.follow_term(&self.replica);
         self.propose_changes();
-        if let Some(successor) = self.successor.take() {
-            self.replica.hand_over(successor);
+        match self.successor.take() {
+            Some(Successor::CaughtUp(voter)) => self.replica.hand_over(voter),
+            Some(Successor::Foremost) => self.replica.give_way(),
+            None => {}
         }
         self.reads.ask(&mut self.replica, turn.now);
         // Writes pause until the state machine has caught up. Messages go on.

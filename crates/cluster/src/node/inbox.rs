@@ -4,6 +4,7 @@ use super::proposals::Proposal;
 use super::reads::Read;
 use super::reply::Reply;
 use super::shared::GroupShared;
+use crate::replica::Successor;
 use crate::{Body, Frame, GroupStart, Lane, MemberChange, Message, ProposeError, ReceiveError};
 use crate::{Seed, Staging, StateMachine};
 use parking_lot::{Condvar, Mutex};
@@ -32,7 +33,7 @@ pub(super) enum Command<S: StateMachine> {
     },
     HandOver {
         group: GroupId,
-        to: ReplicaId,
+        to: Successor,
     },
     SeedMade {
         group: GroupId,

@@ -3,7 +3,7 @@
 use crate::catalogue::{Duty, ReplicaEntry};
 use crate::cluster::{Cluster, Overview, ShardOverview};
 use crate::engine::Engine;
-use crate::peers::{Contact, KnownNode, MembersReport, ReplicaReport};
+use crate::peers::{BrokenLink, Contact, KnownNode, MembersReport, ReplicaReport};
 use std::time::Duration;
 use vicinal_planner::{Placement, catalogue_voters};
 use vicinal_types::{GroupId, NodeId, ReplicaId, ShardId, SlotRange};
@@ -23,7 +23,9 @@ pub struct ClusterStatus {
     pub moves: Vec<MoveStatus>,
     /// The shards with fewer copies than declared. A whole cluster with too few nodes has some.
     pub shortages: Vec<Shortage>,
-    /// Every node is up, and every group has a leader and all the replicas that the nodes allow.
+    /// The faults between nodes that run, as each of them tells.
+    pub broken_links: Vec<BrokenLink>,
+    /// Every node is up and reaches the others, and every group has a leader and all the replicas that the nodes allow.
     pub is_whole: bool,
     /// Why the last sweep of the store was skipped, if it was. Garbage stays until one succeeds.
     pub skipped_sweep: Option<String>,
@@ -181,9 +183,9 @@ impl Engine {
             it.problem.is_none() && matches!(it.role, ReplicaRole::Voter | ReplicaRole::Reader)
         };
         let facts = overview.shard_facts();
-        let is_whole = nodes
-            .iter()
-            .all(|it| matches!(it.state, NodeState::Up | NodeState::Drained))
+        let broken_links = cluster.peers.board.broken_links();
+        let is_whole = broken_links.is_empty()
+            && nodes.iter().all(|it| matches!(it.state, NodeState::Up | NodeState::Drained))
             && shards.iter().all(|it| it.leader.is_some() && it.replicas.iter().all(is_in_place))
             && (overview.nodes.is_empty()
                 || (is_settled
@@ -197,7 +199,17 @@ impl Engine {
         let of_steward =
             |it: &KnownNode| cluster.peers.board.live_report(it.node)?.skipped_sweep.clone();
         let skipped_sweep = known.iter().find_map(of_steward);
-        ClusterStatus { node, cluster_id, nodes, shards, moves, shortages, is_whole, skipped_sweep }
+        ClusterStatus {
+            node,
+            cluster_id,
+            nodes,
+            shards,
+            moves,
+            shortages,
+            broken_links,
+            is_whole,
+            skipped_sweep,
+        }
     }
 }
 

@@ -120,7 +120,9 @@ impl Engine {
         self.check_node(node)?;
         let status = self.cluster_status();
         let state = status.nodes.iter().find(|it| it.node == node).map(|it| it.state);
-        if !force && matches!(state, Some(NodeState::Up | NodeState::Draining)) {
+        let is_heard =
+            state == Some(NodeState::Away) && self.cluster().peers.board.heard_by(node).is_some();
+        if !force && (is_heard || matches!(state, Some(NodeState::Up | NodeState::Draining))) {
             return Err(Error::invalid(format!(
                 "node {node} is running and has replicas; run `vicinal cluster drain {node} --wait` first, or remove it with --force"
             )));

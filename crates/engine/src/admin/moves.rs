@@ -123,6 +123,11 @@ impl Engine {
                     "shard {group} is not lost, since node {node} answers and has a replica; without a majority, `vicinal cluster recover` goes on from that one"
                 )));
             }
+            if let Some(other) = board.heard_by(node).filter(|_| !board.is_alive(node)) {
+                return Err(Error::invalid(format!(
+                    "shard {group} is not lost, since node {node} has a replica and node {other} hears it; mend the link that `vicinal cluster status` names"
+                )));
+            }
             if !board.is_alive(node) && board.silence(node) < cluster.patience() {
                 silent_briefly = Some(node);
             }

@@ -23,6 +23,14 @@ impl Engine {
         self.cluster().check_ready()
     }
 
+    /// Checks that this node reaches the majority which every write needs.
+    ///
+    /// # Errors
+    /// `Unavailable`, naming the nodes that it does not reach.
+    pub fn check_reaches_majority(&self) -> Result<()> {
+        self.cluster().check_reaches_majority()
+    }
+
     /// Whether the data directory is known to lack entries that this node had acknowledged.
     pub fn is_outdated(&self) -> bool {
         self.cluster().peers.processes.is_outdated()

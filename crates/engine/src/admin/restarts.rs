@@ -29,8 +29,10 @@ impl Engine {
         let alone = self.groups_meant_for_only(node);
         let of_group = |shard: &ShardStatus| {
             let voters = || shard.replicas.iter().filter(|it| it.votes);
-            let sound = voters().filter(|it| is_sound(it));
-            let (all, others) = (voters().count(), sound.filter(|it| it.node != node).count());
+            let staying =
+                || voters().filter(|it| is_sound(it) && it.node != node).map(|it| it.node);
+            let (all, sound, others) =
+                (voters().count(), staying().count(), self.most_linked(staying().collect()));
             // Any replica may have a vote that the reports do not show yet.
             let is_needed = shard.replicas.iter().any(|it| it.node == node) && 2 * others <= all;
             let is_only = match all {
@@ -48,6 +50,9 @@ impl Engine {
                 _ if !is_needed => return None,
                 _ if is_only => format!("node {node} has the only voter of {name}"),
                 0 => format!("no voter of {name} has reported"),
+                _ if 2 * sound > all => {
+                    format!("the other voters of {name} do not reach each other")
+                }
                 _ => format!("only {others} of the {all} voters of {name} would be up to date"),
             };
             Some(Obstacle { text, is_lasting: is_only && alone.contains(&shard.shard) })
@@ -63,13 +68,21 @@ impl Engine {
         Ok(self.restart_obstacles(node)?.into_iter().map(|it| it.text).collect())
     }
 
+    /// The most of these nodes that one of them is linked to, with itself.
+    fn most_linked(&self, nodes: Vec<NodeId>) -> usize {
+        let board = &self.cluster().peers.board;
+        let linked = |one: &NodeId| nodes.iter().filter(|it| board.are_linked(*one, **it)).count();
+        nodes.iter().map(linked).max().unwrap_or(0)
+    }
+
     /// Whether a replica still goes by voters that have no majority without a node. While voters change,
     /// the former ones need a majority too, and each replica goes by what it has learned so far.
     fn change_needs(&self, shard: &ShardStatus, node: NodeId) -> bool {
         let sound = || shard.replicas.iter().filter(|it| is_sound(it));
         let needs = |voters: &[ReplicaId]| {
             let votes = |it: &&ReplicaStatus| voters.contains(&it.replica);
-            let others = sound().filter(votes).filter(|it| it.node != node).count();
+            let others = sound().filter(votes).map(|it| it.node).filter(|it| *it != node);
+            let others = self.most_linked(others.collect());
             shard.replicas.iter().filter(votes).any(|it| it.node == node)
                 && 2 * others <= voters.len()
         };

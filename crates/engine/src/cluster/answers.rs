@@ -17,10 +17,16 @@ impl Cluster {
             Err(error) => done(Err(error)),
             Ok(Call::Report(report)) => self.receive_report(from, *report, done),
             Ok(Call::WhichProcess) => done(Ok(to_json(&self.peers.processes.own))),
-            Ok(Call::Propose { group, within, command }) => {
+            Ok(Call::Propose { group, within, is_relayed, command }) => {
                 let cancel = within.map(|time| self.within(time));
-                self.lead(group, command, cancel, |verdict| done(Ok(to_json(&verdict))));
+                let done = |verdict| done(Ok(to_json(&verdict)));
+                if is_relayed {
+                    self.relay(group, command, cancel, done);
+                } else {
+                    self.lead(group, command, cancel, done);
+                }
             }
+            Ok(Call::Probe { .. }) => done(Ok(Bytes::new())),
             Ok(Call::AwaitCatalogue { index }) => {
                 let groups = vec![(GroupId::CATALOGUE, Freshness::After(index))];
                 let reply = |read: Result<(), Error>| done(read.map(|()| Bytes::new()));

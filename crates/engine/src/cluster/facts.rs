@@ -39,6 +39,10 @@ impl Cluster {
         let of_node = |(node, entry): (&NodeId, &NodeEntry)| {
             let health = match board.live_report(*node) {
                 Some(it) if it.is_fit() && it.serves_catalogue() => Health::Fit,
+                Some(it) if it.is_short_of_disk && it.is_sound() && it.serves_catalogue() => {
+                    Health::Full
+                }
+                None if board.heard_by(*node).is_some() => Health::Unfit,
                 None if board.silence(*node) > replace_after => Health::Lost,
                 None if self.successor_of(*node).is_some() => Health::Lost,
                 Some(_) | None => Health::Unfit,
@@ -54,7 +58,8 @@ impl Cluster {
     pub(crate) fn successor_of(&self, node: NodeId) -> Option<NodeId> {
         let (board, roster) = (&self.peers.board, self.peers.roster());
         let address = &roster.nodes.get(&node)?.applicant.contact.peer_address;
-        if address.is_empty() || board.is_alive(node) || board.silence(node) < self.patience() {
+        let is_heard = board.is_alive(node) || board.heard_by(node).is_some();
+        if address.is_empty() || is_heard || board.silence(node) < self.patience() {
             return None;
         }
         let is_there = |other: &NodeId| {

@@ -1,7 +1,8 @@
 //! Takes a command to its group's leader, and to the next leader if that one fails.
 //!
 //! The command has a request id, so it does one thing however often it arrives. It is sent again as
-//! soon as another node leads, because a leader whose disk hangs never answers.
+//! soon as another node leads, because a leader whose disk hangs never answers. It goes through a third
+//! node if only that one reaches the leader.
 
 use super::leading::{Applied, Verdict};
 use super::{Cluster, named, title};
@@ -10,10 +11,12 @@ use crate::peers::format::{Call, from_json};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::slice;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_shard::Reply;
-use vicinal_types::{Cancel, CollectionId, Error, GroupId, NodeId, Result};
+use vicinal_shard::command::format;
+use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, GroupId, NodeId, Result};
 
 /// A living leader gets this long to apply a command. A delete by filter may read a large shard.
 const ANSWER_MAX: Duration = Duration::from_secs(120);
@@ -50,6 +53,8 @@ struct Pending {
     last_failure: Option<Error>,
     journal: Option<Arc<Journal>>,
     cancel: Option<Cancel>,
+    /// It has come from another node, and takes no second way round.
+    is_relayed: bool,
 }
 
 impl Forwarded {
@@ -86,6 +91,11 @@ impl Forwarded {
 
     fn with<T>(&self, id: u64, work: impl FnOnce(&mut Pending) -> T) -> Option<T> {
         self.state.lock().all.get_mut(&id).map(work)
+    }
+
+    /// Whether a command has been on its way for so long.
+    pub(super) fn has_waited(&self, time: Duration, now: Instant) -> bool {
+        self.state.lock().all.values().next().is_some_and(|oldest| now >= oldest.began + time)
     }
 
     /// Ends all commands, and takes no more.
@@ -125,12 +135,46 @@ impl Cluster {
     /// ends the trial of a filter. Another node learns only the deadline.
     pub(crate) fn submit_for(
         self: &Arc<Self>,
-        (collection, group): (CollectionId, GroupId),
+        place: (CollectionId, GroupId),
         command: Bytes,
         (journal, cancel): (Option<Arc<Journal>>, Option<Cancel>),
         done: Reply<Applied>,
     ) {
-        let pending = Pending {
+        self.send_off(Pending { journal, cancel, ..self.pending(place, command, done) });
+    }
+
+    /// Takes the command of a node that does not reach the leader.
+    pub(super) fn relay(
+        self: &Arc<Self>,
+        group: GroupId,
+        command: Bytes,
+        cancel: Option<Cancel>,
+        done: impl FnOnce(Verdict) + Send + 'static,
+    ) {
+        let collection = format::decode(&command).ok().map(|(envelope, _)| envelope.collection);
+        let Some(collection) = collection.filter(|it| self.nodes_of(*it, group).is_some()) else {
+            return self.lead(group, command, cancel, done);
+        };
+        let done = |applied: Result<Applied>| {
+            done(match applied {
+                Ok(applied) => Verdict::Applied(applied),
+                Err(error) if error.kind() == ErrorKind::Unavailable => {
+                    Verdict::Unknown(error.into())
+                }
+                Err(error) => Verdict::Refused(error.into()),
+            });
+        };
+        let pending = self.pending((collection, group), command, Box::new(done));
+        self.send_off(Pending { cancel, is_relayed: true, ..pending });
+    }
+
+    fn pending(
+        &self,
+        (collection, group): (CollectionId, GroupId),
+        command: Bytes,
+        done: Reply<Applied>,
+    ) -> Pending {
+        Pending {
             collection,
             group,
             command,
@@ -140,9 +184,13 @@ impl Cluster {
             asked: None,
             unknown: 0,
             last_failure: None,
-            journal,
-            cancel,
-        };
+            journal: None,
+            cancel: None,
+            is_relayed: false,
+        }
+    }
+
+    fn send_off(self: &Arc<Self>, pending: Pending) {
         if let Some(id) = self.forwarded.add(pending) {
             self.push_on(id, None);
         }
@@ -165,8 +213,11 @@ impl Cluster {
     }
 
     fn push_on(self: &Arc<Self>, id: u64, hint: Option<NodeId>) {
-        let facts = |it: &mut Pending| (it.collection, it.group, it.began, it.attempts, it.asked);
-        let Some((collection, group, began, attempts, asked)) = self.forwarded.with(id, facts)
+        let facts = |it: &mut Pending| {
+            (it.collection, it.group, it.began, it.attempts, it.asked, it.is_relayed)
+        };
+        let Some((collection, group, began, attempts, asked, is_relayed)) =
+            self.forwarded.with(id, facts)
         else {
             return;
         };
@@ -184,6 +235,11 @@ impl Cluster {
             return self.forwarded.take(id).map_or((), |it| it.fail(error));
         }
         let leader = hint.or_else(|| self.leader_of(group, &nodes));
+        let is_apart = !is_relayed && leader.is_none_or(|leader| !self.reaches(leader));
+        let relay = is_apart
+            .then(|| self.way_round(leader.as_ref().map_or(&nodes, slice::from_ref)))
+            .flatten();
+        let leader = relay.or(leader);
         let waited = self.clock.now().saturating_duration_since(began);
         let is_with_leader = asked.is_some() && asked == leader;
         let limit = if is_with_leader { ANSWER_MAX } else { self.patience() };
@@ -193,11 +249,11 @@ impl Cluster {
         // Without a known leader the replicas are asked in turn. They may know it.
         let any = || nodes.get(attempts % nodes.len().max(1)).copied().filter(|_| asked.is_none());
         if let Some(to) = leader.or_else(any).filter(|_| !is_with_leader) {
-            self.attempt(id, attempts, to);
+            self.attempt((id, attempts), to, relay.is_some());
         }
     }
 
-    fn attempt(self: &Arc<Self>, id: u64, attempts: usize, to: NodeId) {
+    fn attempt(self: &Arc<Self>, (id, attempts): (u64, usize), to: NodeId, is_relayed: bool) {
         let begin = |it: &mut Pending| {
             // Another thread may have made this attempt meanwhile.
             (it.attempts == attempts).then(|| {
@@ -216,12 +272,15 @@ impl Cluster {
             return self.lead(group, command, cancel, settle);
         }
         metrics::counter!("vicinal_writes_forwarded_total").increment(1);
+        let cluster = Arc::clone(self);
         let reply = move |answer: Result<Bytes>| {
+            answer.iter().for_each(|_| cluster.links.note_answer(to));
             let verdict = answer.and_then(|bytes| from_json(&bytes));
             settle(verdict.unwrap_or_else(|error| Verdict::Unknown(error.into())));
         };
         let within = cancel.filter(|it| it.deadline().is_some()).map(|it| it.time_left());
-        self.peers.call(to, &Call::Propose { group, within, command }, ANSWER_MAX, Box::new(reply));
+        let call = Call::Propose { group, within, is_relayed, command };
+        self.peers.call(to, &call, ANSWER_MAX, Box::new(reply));
     }
 
     fn settle(self: &Arc<Self>, id: u64, attempt: usize, verdict: Verdict) {

@@ -3,6 +3,7 @@
 
 use super::Cluster;
 use super::condition::Watch;
+use super::links::Prober;
 use super::steward::Steward;
 use super::whereabouts::Seeker;
 use crate::upkeep::periodic::Periodic;
@@ -39,6 +40,7 @@ struct Rounds {
     steward: Steward,
     watch: Watch,
     seeker: Seeker,
+    prober: Prober,
     next_tend: Instant,
     next_report: Instant,
     reports: u32,
@@ -61,6 +63,7 @@ impl Keeper {
             steward: Steward::new(now),
             watch: Watch::new(now),
             seeker: Seeker::new(now),
+            prober: Prober::new(now),
             next_tend: now,
             next_report: now,
             reports: 0,
@@ -104,6 +107,7 @@ impl Rounds {
         }
         let period = REPORT_PERIOD + Duration::from_millis(hosted.len() as u64);
         self.next_report = now + period.min(REPORT_PERIOD_MAX);
+        self.prober.round(&cluster, now);
         cluster.send_reports();
         self.seeker.round(&cluster.peers, now);
         cluster.keep_members();

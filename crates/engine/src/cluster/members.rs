@@ -60,6 +60,7 @@ impl Cluster {
         self.is_short_of_room()
             || self.is_slow.load(Ordering::Relaxed)
             || self.is_out_of_service()
+            || self.peers.board.report(self.peers.own()).is_some_and(|own| own.is_poorly_linked)
             || self.peers.clocks.check().is_err()
             || self.peers.roster().is_draining(self.peers.own())
             || hosted.get(&group).is_some_and(|hosted| self.problem_of(group, hosted).is_some())
@@ -83,7 +84,14 @@ impl Cluster {
         if self.should_not_lead(group)
             && let Some(successor) = self.successor(group, status)
         {
-            return self.node.hand_over(group, successor);
+            // A voter that gets no entries would never catch up.
+            let is_stuck =
+                status.members.get(successor).is_some_and(|it| self.links.is_stuck(it.node));
+            return if is_stuck {
+                self.node.give_way(group)
+            } else {
+                self.node.hand_over(group, successor)
+            };
         }
         let Some(change) = next_change(&status.members, wanted) else { return };
         let note = move |outcome: Result<Members, ProposeError>| match outcome {

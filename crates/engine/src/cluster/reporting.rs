@@ -23,12 +23,18 @@ impl Cluster {
         let hosted = self.catalogue.hosted();
         let shards = hosted.iter().map(|(group, hosted)| (*group, self.of_shard(*group, hosted)));
         let (index_builds, build_cpu, indexes_fetched) = self.background.build_figures();
+        let roster = self.peers.roster();
+        let others = roster.nodes.keys().copied().filter(|node| *node != self.peers.own());
         let report = Report {
             applicant: self.peers.applicant(),
             process: self.peers.processes.own,
-            roster_version: self.peers.roster().version,
+            roster_version: roster.version,
             roster: None,
             is_short_of_room: self.is_short_of_room(),
+            is_short_of_disk: self.background.disk_room().check_write().is_err(),
+            heard: Some(others.filter(|node| self.peers.board.is_alive(*node)).collect()),
+            broken_links: self.links.lasting(),
+            is_poorly_linked: self.is_poorly_linked(),
             is_slow: self.is_slow.load(std::sync::atomic::Ordering::Relaxed),
             has_wrong_clock: self.peers.clocks.check().is_err(),
             is_out_of_service: self.is_out_of_service(),

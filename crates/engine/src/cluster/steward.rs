@@ -62,7 +62,7 @@ impl Steward {
         let shards = overview.shard_facts();
         let mut placement = Placement::new(&overview.nodes, &shards);
         let repairs = placement.repairs();
-        if !repairs.is_empty() || !placement.are_nodes_fit() {
+        if !repairs.is_empty() || !placement.are_nodes_calm() {
             self.disturbed = now;
             return wished(&overview, repairs);
         }

@@ -18,6 +18,9 @@ use vicinal_types::{CollectionId, Error, ErrorKind, GroupId, NodeId, Result, lim
 
 const LENGTH_BYTES: usize = 4;
 
+/// The payload of a probe. It exceeds a jumbo frame.
+static PROBE: [u8; 10_000] = [0; 10_000];
+
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Call {
@@ -30,8 +33,15 @@ pub(crate) enum Call {
         /// The time that its caller has left, which ends the trial of its filter.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         within: Option<Duration>,
+        /// The sender does not reach the leader, and asks the receiver to take the command there.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_relayed: bool,
         #[serde(skip)]
         command: Bytes,
+    },
+    /// Is too large for one packet, and is answered at once.
+    Probe {
+        is_bulk: bool,
     },
     /// Is answered when the node's catalogue has applied an entry.
     AwaitCatalogue {
@@ -103,6 +113,8 @@ pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
         Call::Propose { command, .. } => (CallLane::Entries, command),
         Call::Shard { is_bulk: true, request, .. } => (CallLane::Files, request),
         Call::Shard { is_bulk: false, request, .. } => (CallLane::Beat, request),
+        Call::Probe { is_bulk: false } => (CallLane::Entries, &PROBE),
+        Call::Probe { is_bulk: true } => (CallLane::Files, &PROBE),
         // A list of names may be long.
         Call::Store { .. } => (CallLane::Files, &[]),
         Call::Report(_)
@@ -170,13 +182,18 @@ mod tests {
 
     #[test]
     fn a_call_keeps_its_form_and_a_cut_one_is_refused() {
-        let call = Call::Propose { group: GroupId(7), within: None, command: "rows".into() };
+        let call = Call::Propose {
+            group: GroupId(7),
+            within: None,
+            is_relayed: false,
+            command: "rows".into(),
+        };
         let (lane, bytes) = encode_call(&call);
         assert_eq!(lane, CallLane::Entries);
         assert_eq!(&bytes[..], b"\x17\0\0\0{\"propose\":{\"group\":7}}rows");
         let decoded = decode_call(bytes.clone()).expect("a whole call");
         assert!(
-            matches!(decoded, Call::Propose { group: GroupId(7), within: None, command } if command == "rows")
+            matches!(decoded, Call::Propose { group: GroupId(7), within: None, is_relayed: false, command } if command == "rows")
         );
         for len in 0..bytes.len() - "rows".len() {
             assert!(decode_call(bytes.slice(..len)).is_err(), "{len} bytes");

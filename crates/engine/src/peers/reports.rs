@@ -3,7 +3,7 @@
 //! They guide routing, placement and the status. Nothing that is stored depends on their being
 //! right, and they never count as heartbeats.
 
-use super::{Applicant, Roster};
+use super::{Applicant, BrokenLink, LinkFault, Roster};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -27,6 +27,18 @@ pub(crate) struct Report {
     pub(crate) roster: Option<Roster>,
     /// Its disk or memory is too full for writes.
     pub(crate) is_short_of_room: bool,
+    /// Its disk is too full.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_short_of_disk: bool,
+    /// The other nodes that it hears, unless its release does not tell.
+    #[serde(default)]
+    pub(crate) heard: Option<Vec<NodeId>>,
+    /// The faults on its ways to other nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) broken_links: Vec<(NodeId, LinkFault)>,
+    /// Another node has fewer broken links.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_poorly_linked: bool,
     /// Its disk has been slow lately.
     pub(crate) is_slow: bool,
     /// Its wall clock is far from those of the others.
@@ -116,7 +128,22 @@ impl MembersReport {
 impl Report {
     /// Whether the node should be given leaderships.
     pub(crate) fn is_fit(&self) -> bool {
-        !self.is_short_of_room && !self.is_slow && !self.has_wrong_clock && !self.is_out_of_service
+        !self.is_short_of_room && self.is_sound()
+    }
+
+    /// Whether it lacks nothing, or only room.
+    pub(crate) fn is_sound(&self) -> bool {
+        !self.is_slow && !self.has_wrong_clock && !self.is_out_of_service && !self.is_poorly_linked
+    }
+
+    /// Whether it says that it hears a node.
+    fn hears(&self, node: NodeId) -> bool {
+        self.heard.as_ref().is_some_and(|heard| heard.contains(&node))
+    }
+
+    /// Whether it says that its writes arrive at a node.
+    pub(crate) fn reaches(&self, node: NodeId) -> bool {
+        self.hears(node) && !self.broken_links.contains(&(node, LinkFault::Entries))
     }
 
     /// Whether the node has finished joining.
@@ -179,6 +206,37 @@ impl Board {
 
     pub(crate) fn is_alive(&self, node: NodeId) -> bool {
         node == self.own || self.live_report(node).is_some()
+    }
+
+    /// Another living node that hears a node.
+    pub(crate) fn heard_by(&self, node: NodeId) -> Option<NodeId> {
+        let mut reports = self.live_reports().into_iter();
+        reports.find(|(of, report)| *of != self.own && report.hears(node)).map(|(of, _)| of)
+    }
+
+    /// The faults that the living nodes tell of.
+    pub(crate) fn broken_links(&self) -> Vec<BrokenLink> {
+        let mut links = Vec::new();
+        for (from, report) in self.live_reports() {
+            links.extend(report.broken_links.iter().map(|&(to, fault)| BrokenLink {
+                from,
+                to,
+                fault,
+            }));
+        }
+        links
+    }
+
+    /// Whether neither of two nodes doubts that its writes arrive at the other.
+    pub(crate) fn are_linked(&self, one: NodeId, other: NodeId) -> bool {
+        let reaches =
+            |from, to| self.report(from).is_none_or(|it| it.heard.is_none() || it.reaches(to));
+        one == other || (reaches(one, other) && reaches(other, one))
+    }
+
+    fn live_reports(&self) -> Vec<(NodeId, Arc<Report>)> {
+        let nodes = Vec::from_iter(self.posts.read().keys().copied());
+        nodes.into_iter().filter_map(|node| Some((node, self.live_report(node)?))).collect()
     }
 
     pub(crate) fn silence(&self, node: NodeId) -> Duration {

@@ -61,7 +61,7 @@ fn null_spreads_and_ends_as_zero() {
 #[test]
 fn what_is_not_finite_is_null() {
     check("coalesce(ln(int64 - 8), sqrt(-int64), -1)", [0.0, 0.0, -1.0]);
-    check("coalesce(exp(1000 * score), pow(score, 0.5), 5) * 0 + 1", [1.0; 3]);
+    check("coalesce(exp(10000 * abs(score)), pow(10 * score, 0.5), 5)", [1.0, 5.0, 40_f32.sqrt()]);
     check("coalesce(pow(int64, -1) * 9, 5)", [5.0, 1.0, 5.0]);
     check("score * 1e300", [f32::MAX, f32::MIN, f32::MAX]);
     check("-1e-300 * abs(score)", [0.0; 3]);

@@ -26,7 +26,7 @@ pub(super) async fn appending(client: &Client, target: &Target) -> Result<Number
         Err(error) if error.code() == Code::NotFound => return Ok(Numbering::Append),
         described => described?.spec.unwrap_or_default().name,
     };
-    let object = Object::Collection(&target.connection.database, &name);
+    let object = Object::Collection(target.connection.database(), &name);
     let shows_all = |grant: &proto::Grant| {
         grant.rows.is_none() && grant.scope.parse().is_ok_and(|scope: Scope| scope.covers(object))
     };

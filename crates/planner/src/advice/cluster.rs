@@ -7,7 +7,8 @@ use super::finding::{Finding, Priority, percent, serve_with, time};
 const NAMED_MAX: usize = 8;
 
 pub(super) fn findings(signs: &ClusterSigns) -> Vec<Finding> {
-    let of_each = signs.nodes.iter().flat_map(|it| [away(it), clock(it), uneven(signs, it)]);
+    let of_each =
+        signs.nodes.iter().flat_map(|it| [away(it), link(it), clock(it), uneven(signs, it)]);
     of_each.chain([majority(signs), two_nodes(signs), one_zone(signs)]).flatten().collect()
 }
 
@@ -23,6 +24,21 @@ fn away(of: &MemberSigns) -> Option<Finding> {
             "Start it again. If it will not come back, run `vicinal cluster remove {} --force`.",
             of.node
         ),
+        command: "vicinal cluster status".to_owned(),
+        gain: None,
+    })
+}
+
+fn link(of: &MemberSigns) -> Option<Finding> {
+    (!of.broken_links.is_empty()).then(|| Finding {
+        rule: "broken_link",
+        priority: Priority::Now,
+        subject: format!("node {}", of.node),
+        sign: format!("The network is partly broken: {}.", of.broken_links.join("; ")),
+        figures: vec![("faults", of.broken_links.len() as f64)],
+        cause: "A firewall, a route or a wrong MTU drops packets between two nodes.".to_owned(),
+        advice: "Check the peer ports of both, also with large packets. Stop no node meanwhile."
+            .to_owned(),
         command: "vicinal cluster status".to_owned(),
         gain: None,
     })

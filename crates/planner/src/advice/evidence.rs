@@ -187,6 +187,8 @@ pub struct MemberSigns {
     pub zone: String,
     /// Why it is taken to be away.
     pub silence: Option<String>,
+    /// The faults on its ways to other nodes that run, each as a sentence.
+    pub broken_links: Vec<String>,
     /// The least distance of its clock from that of the node that looks.
     pub clock_nanos: u64,
     /// The share of its cores that it uses, if it was asked.

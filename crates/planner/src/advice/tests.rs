@@ -189,6 +189,7 @@ fn each_rule_of_a_cluster_speaks_in_its_case() {
         check_words(&findings[0]);
     };
     check("node_away", |it| it.nodes[1].silence = Some("refused".to_owned()));
+    check("broken_link", |it| it.nodes[1].broken_links.push("node 2 does not reach node 3".into()));
     check("clocks_apart", |it| it.nodes[1].clock_nanos = 1_000 * MS);
     check("uneven_load", |it| it.nodes[1].load = Some(0.6));
     check("no_majority", |it| it.shards[0].has_majority = false);

@@ -6,12 +6,13 @@ fn ids(numbers: &[u64]) -> Vec<NodeId> {
     numbers.iter().copied().map(NodeId).collect()
 }
 
-/// One letter a node, numbered from 1: fit, unfit, lost, draining, or `-` for removed.
+/// One letter a node, numbered from 1: fit, unfit, short of disk, lost, draining, or `-` for removed.
 fn nodes(letters: &str) -> Vec<NodeFacts> {
     let of = |(number, letter)| {
         let health = match letter {
             'u' => Health::Unfit,
             'l' => Health::Lost,
+            's' => Health::Full,
             _ => Health::Fit,
         };
         NodeFacts { node: NodeId(number), zone: String::new(), health, is_draining: letter == 'd' }
@@ -194,4 +195,18 @@ fn the_catalogue_has_one_three_or_five_voters() {
     check("df", &[1], &[2]);
     check("ffffff", &[1, 2, 3], &[1, 2, 3, 4, 5]);
     check("ff-ff", &[1, 2, 3, 4, 5], &[1, 2, 4]);
+}
+
+#[test]
+fn replicas_leave_a_full_node_first_and_none_goes_there() {
+    let nodes = nodes("ffsf");
+    let of = |group| ShardFacts { group: GroupId(group), ..shard(&[1, 2, 3], &[]) };
+    let (mut shards, mut givers) = (Vec::from_iter((1..=8).map(of)), Vec::new());
+    assert!(Placement::new(&nodes, &shards).are_nodes_calm());
+    while let Some((group, wish)) = Placement::new(&nodes, &shards).balancing_move() {
+        let shard = shards.iter_mut().find(|it| it.group == group).expect("a shard");
+        givers.extend(shard.voters.iter().filter(|it| !wish.voters.contains(it)).map(|it| it.0));
+        shard.voters = wish.voters;
+    }
+    assert_eq!(givers, [3, 3, 3, 3, 2, 1]);
 }

@@ -130,7 +130,7 @@ impl HttpPort {
         }
         match route {
             Rpc::HEALTHZ => text(StatusCode::OK, "ok\n"),
-            Rpc::READYZ => self.readiness(),
+            Rpc::READYZ => self.readiness(request.uri().query().unwrap_or_default()),
             Rpc::METRICS => self.metrics().await,
             Rpc::DEBUG_CPU | Rpc::DEBUG_HEAP | Rpc::DEBUG_TASKS => {
                 self.debug(route, request).await.unwrap_or_else(|error| refusal(&error))
@@ -190,13 +190,18 @@ impl HttpPort {
         }
     }
 
-    fn readiness(&self) -> Response<Full<Bytes>> {
+    /// With the query `writes`, the node must also reach a majority.
+    fn readiness(&self, query: &str) -> Response<Full<Bytes>> {
         let reason = match &*self.life.borrow() {
             Life::Opening => Some("not ready: the data directory is being opened\n".to_owned()),
             Life::Stopping(_) => Some("not ready: the server is shutting down\n".to_owned()),
             Life::Entering(entrance) => Some(format!("not ready: {}\n", entrance.waits_for.lock())),
             Life::Serving(service, _) => {
-                match (service.engine().failure(), service.engine().check_ready()) {
+                let engine = service.engine();
+                let is_for_writes = query.split(['&', '=']).any(|word| word == "writes");
+                let reaches =
+                    || if is_for_writes { engine.check_reaches_majority() } else { Ok(()) };
+                match (engine.failure(), engine.check_ready().and_then(|()| reaches())) {
                     (Some(reason), _) => Some(format!("not ready: writes are refused: {reason}\n")),
                     (None, ready) => ready.err().map(|reason| format!("not ready: {reason}\n")),
                 }
@@ -268,7 +273,7 @@ mod tests {
         let port =
             HttpPort::new(&Config::default(), receiver, recorder, Arc::new(Connections::new(1)));
         let check = async |expected: &str| {
-            let answer = port.readiness();
+            let answer = port.readiness("");
             assert_eq!(answer.status(), StatusCode::SERVICE_UNAVAILABLE);
             let body = answer.into_body().collect().await.expect("a body").to_bytes();
             let text = String::from_utf8_lossy(&body).into_owned();

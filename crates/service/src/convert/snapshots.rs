@@ -10,7 +10,7 @@ use vicinal_types::{Error, Result};
 /// Parses a request to create a snapshot.
 pub(crate) fn create_snapshot_in(request: v1::CreateSnapshotRequest) -> Create {
     let v1::CreateSnapshotRequest { store, database, collections, label } = request;
-    Create { store, database, collections, label }
+    Create { store, databases: vec![database], collections, label }
 }
 
 /// Parses a request to restore a snapshot.

@@ -4,7 +4,10 @@ use super::Service;
 use vicinal_access::{Object, Right};
 use vicinal_gate::Call;
 use vicinal_snapshots::{Create, Listed, ManifestCollection, Restore};
-use vicinal_types::Result;
+use vicinal_types::{Error, Result};
+
+/// No database can have this name.
+const ALL_DATABASES: &str = "*";
 
 /// A stored snapshot, as a request names it.
 pub(super) struct Stored<'a> {
@@ -21,15 +24,29 @@ impl Service {
         call.require_right(Right::Admin, Object::Everything)
     }
 
-    /// Also replaces aliases by names, so that a moving alias cannot bring in another collection.
-    pub(super) fn check_create(&self, call: &Call, wanted: &mut Create) -> Result<()> {
+    /// Also replaces `*` by the databases that the caller may manage. And it replaces aliases by names, so
+    /// that a moving alias cannot bring in another collection.
+    pub(super) async fn check_create(&self, call: &Call, wanted: &mut Create) -> Result<()> {
         self.check_store(call, &wanted.store)?;
-        let database = Object::Database(&wanted.database);
+        let own = wanted.databases.concat();
+        if own == ALL_DATABASES {
+            if !wanted.collections.is_empty() {
+                return Err(Error::invalid(
+                    "a snapshot of all databases takes no names of collections; name one database",
+                ));
+            }
+            self.router.try_to_catch_up(call).await?;
+            let all = self.local.engine.databases().into_iter().map(|it| it.name.clone());
+            wanted.databases = all.filter(|name| call.may(Object::Database(name))).collect();
+            let is_allowed = !wanted.databases.is_empty();
+            return if is_allowed { Ok(()) } else { call.require(Object::Everything) };
+        }
+        let database = Object::Database(&own);
         if wanted.collections.is_empty() || call.may(database) {
             return call.require(database);
         }
         for name in &mut wanted.collections {
-            *name = call.own_name(&self.local.engine, &wanted.database, name)?;
+            *name = call.own_name(&self.local.engine, &own, name)?;
         }
         Ok(())
     }
@@ -59,9 +76,7 @@ impl Service {
         }
         let mut chosen =
             self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?.collections;
-        chosen.retain(|of| {
-            wanted.collection.as_ref().is_none_or(|name| *name == of.collection.spec.name)
-        });
+        chosen.retain(|of| wanted.means(of));
         if chosen.is_empty() {
             // The error of the restore would list the snapshot's collections.
             return call.require(Object::Everything);

@@ -92,7 +92,7 @@ impl Service {
         request: v1::CreateSnapshotRequest,
     ) -> Result<Answers<v1::CreateSnapshotResponse>> {
         let mut wanted = convert::create_snapshot_in(request);
-        self.check_create(call, &mut wanted)?;
+        self.check_create(call, &mut wanted).await?;
         let context = call.place();
         let work = |service: Arc<Self>, job| async move {
             let created = service.snapshots.create(wanted, job).await?;

@@ -82,6 +82,12 @@ pub(crate) fn cluster_signs(engine: &Engine) -> ClusterSigns {
         zone: of.contact.zone.clone(),
         silence: (of.state == NodeState::Away)
             .then(|| format!("It has not reported for {} s.", of.silent.as_secs())),
+        broken_links: status
+            .broken_links
+            .iter()
+            .filter(|it| it.from == of.node)
+            .map(ToString::to_string)
+            .collect(),
         clock_nanos: clocks
             .iter()
             .find(|(node, _)| *node == of.node)

@@ -18,9 +18,9 @@ const LABEL_BYTES_MAX: usize = 1_024;
 pub struct Create {
     /// The store's URL; empty for the configured one.
     pub store: String,
-    /// The database of the collections.
-    pub database: String,
-    /// Empty means all collections of the database.
+    /// The databases. With named collections there is one.
+    pub databases: Vec<String>,
+    /// Empty means all collections of the databases.
     pub collections: Vec<String>,
     /// The user's words for it.
     pub label: String,
@@ -45,7 +45,7 @@ impl Snapshots {
     /// store's disk has no room, or `Unavailable` with the store's error.
     pub fn create(&self, wanted: Create, job: Arc<Job>) -> Work<'_, Created> {
         Box::pin(async move {
-            let Create { store, database, collections, label } = wanted;
+            let Create { store, databases, collections, label } = wanted;
             if label.len() > LABEL_BYTES_MAX {
                 let bytes = label.len();
                 return Err(Error::invalid(format!(
@@ -56,7 +56,7 @@ impl Snapshots {
             let store = self.open(&url).await?;
             let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
             let is_of_all = collections.is_empty();
-            let pinning = blocking(move || pin(&engine, &database, collections, &cancel));
+            let pinning = blocking(move || pin(&engine, &databases, collections, &cancel));
             let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
             let files = || pinned.iter().flat_map(|pinned| &pinned.files);
             let bytes = files().map(PinnedFile::bytes_len).sum();
@@ -123,7 +123,7 @@ fn new_bytes(pinned: &[Pinned], earlier: &[Listed]) -> u64 {
 /// Pins the collections in quick succession.
 fn pin(
     engine: &Engine,
-    database: &str,
+    databases: &[String],
     names: Vec<String>,
     cancel: &Cancel,
 ) -> Result<Vec<(CollectionHandle, Pinned)>> {
@@ -131,13 +131,19 @@ fn pin(
     engine.catch_up()?;
     let is_of_all = names.is_empty();
     // All are looked up first, so that one that is renamed meanwhile is not missed.
-    let named = names.iter().map(|name| engine.collection(database, name));
-    let all =
-        if is_of_all { engine.collections(database) } else { named.collect::<Result<_>>()? };
+    let mut all = Vec::new();
+    for database in databases {
+        let named = names.iter().map(|name| engine.collection(database, name));
+        all.extend(if is_of_all {
+            engine.collections(database)
+        } else {
+            named.collect::<Result<_>>()?
+        });
+    }
     let mut pinned: Vec<(CollectionHandle, Pinned)> = Vec::with_capacity(all.len());
     for collection in all {
         // Pin a collection only once, even if two aliases name it.
-        if pinned.iter().any(|(earlier, _)| earlier.spec.name == collection.spec.name) {
+        if pinned.iter().any(|(earlier, _)| earlier.id == collection.id) {
             continue;
         }
         match collection.pin(cancel) {

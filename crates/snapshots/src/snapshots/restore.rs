@@ -25,6 +25,15 @@ pub struct Restore {
     pub aliases: bool,
 }
 
+impl Restore {
+    /// Whether it asks for a collection of its snapshot: for all, by `NAME` or by `DATABASE/NAME`.
+    pub fn means(&self, of: &ManifestCollection) -> bool {
+        self.collection
+            .as_ref()
+            .is_none_or(|name| *name == of.collection.spec.name || *name == full_name(of))
+    }
+}
+
 /// A restored collection.
 pub struct Restored {
     /// Its new id.
@@ -137,14 +146,28 @@ fn near_bytes(of: &ManifestCollection) -> Result<u64> {
 fn choose(manifest: Manifest, wanted: &Restore) -> Result<Vec<ManifestCollection>> {
     let Manifest { id, mut collections, .. } = manifest;
     if let Some(name) = &wanted.collection {
-        let known: Vec<_> = collections.iter().map(|of| of.collection.spec.name.clone()).collect();
-        collections.retain(|of| of.collection.spec.name == *name);
+        let is_mixed =
+            collections.windows(2).any(|of| of[0].collection.database != of[1].collection.database);
+        let shown = |of: &ManifestCollection| {
+            if is_mixed { full_name(of) } else { of.collection.spec.name.clone() }
+        };
+        let known: Vec<_> = collections.iter().map(shown).collect();
+        collections.retain(|of| wanted.means(of));
         if collections.is_empty() {
             let known = known.join("`, `");
             return Err(Error::not_found(format!(
                 "snapshot {id} has no collection `{name}`; it has `{known}`"
             )));
         }
+    }
+    let mut names = BTreeSet::new();
+    if (wanted.collection.is_some() || wanted.to.database.is_some())
+        && let Some(twin) = collections.iter().find(|of| !names.insert(&of.collection.spec.name))
+    {
+        let (name, full) = (&twin.collection.spec.name, full_name(twin));
+        return Err(Error::invalid(format!(
+            "several databases of snapshot {id} have a collection `{name}`; restore one at a time, such as `{full}`"
+        )));
     }
     if wanted.to.collection.is_some() && collections.len() != 1 {
         let count = collections.len();
@@ -153,4 +176,8 @@ fn choose(manifest: Manifest, wanted: &Restore) -> Result<Vec<ManifestCollection
         )));
     }
     Ok(collections)
+}
+
+fn full_name(of: &ManifestCollection) -> String {
+    format!("{}/{}", of.collection.database, of.collection.spec.name)
 }

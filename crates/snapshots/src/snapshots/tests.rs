@@ -107,7 +107,7 @@ impl Desk {
 fn all() -> Create {
     Create {
         store: String::new(),
-        database: String::new(),
+        databases: vec![String::new()],
         collections: vec![],
         label: "a label".to_owned(),
     }
@@ -210,7 +210,7 @@ async fn a_second_snapshot_writes_what_is_new_and_the_last_of_a_file_removes_it(
     let job = job();
     let wanted = Create {
         store: String::new(),
-        database: String::new(),
+        databases: vec![String::new()],
         collections: vec!["points".to_owned()],
         label: String::new(),
     };

@@ -124,6 +124,10 @@ fn a_minority_that_is_cut_off_refuses_writes_and_heals() {
             assert!([Code::Unavailable, Code::DeadlineExceeded].contains(&code), "{status}");
         }
         assert_eq!(rig.server(node).http("/readyz").0, 200, "readiness is about the node itself");
+        rig.until("its probe for writes fails", || {
+            let (status, reason) = rig.server(node).http("/readyz?writes");
+            (status == 503 && reason.contains("no majority")).then_some(())
+        });
     }
     load.advance(20);
     rig.relay.cut_off(&[]);

@@ -345,3 +345,31 @@ async fn an_interrupted_snapshot_or_restore_is_none() {
 async fn collection_of(server: &Server) -> Collection {
     server.client().await.collection("points")
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_of_all_collections_has_every_database() {
+    let desk = Desk::new();
+    let server = desk.setup("first").start();
+    let client = server.client().await;
+    points(&client).await.insert(rows(0..5)).await.expect("rows");
+    points(&client.with_database("shop")).await.insert(rows(0..7)).await.expect("rows");
+    let created = server.run(&["snapshot", "create"]);
+    assert!(created.contains("2 collections in 2 databases, 12 rows"), "{created}");
+    let listed = server.run(&["snapshot", "list"]);
+    assert!(listed.contains("points shop/points"), "{listed}");
+    let id = text(&json(&server, &["snapshot", "list"])[0], "snapshot");
+    let of_one = server.run(&["snapshot", "create", "--database", "default"]);
+    assert!(of_one.contains("1 collection, 5 rows"), "{of_one}");
+
+    let other = desk.setup("second").start();
+    let restore = |more: &[&str]| json(&other, &[&["snapshot", "restore", &id], more].concat());
+    let all = Vec::from_iter(
+        restore(&["--wait"]).iter().map(|of| (text(of, "database"), number(of, "rows"))),
+    );
+    assert_eq!(all, [("default".to_owned(), 5), ("shop".to_owned(), 7)]);
+    assert_eq!(number(&restore(&["-c", "shop/points", "--into", "copy"])[0], "rows"), 7);
+    let unclear =
+        other.command(&["snapshot", "restore", &id, "-c", "points", "--into", "more"]).output();
+    let refusal = String::from_utf8(unclear.expect("it starts").stderr).expect("text");
+    assert!(refusal.contains("such as `shop/points`"), "{refusal}");
+}

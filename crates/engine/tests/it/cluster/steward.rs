@@ -97,6 +97,22 @@ fn a_lost_node_is_replaced_and_drops_its_replica_when_it_returns() {
 }
 
 #[test]
+fn a_new_node_takes_replicas_of_one_whose_disk_is_full() {
+    let mut cluster = Cluster::with(3, |options| {
+        impatient(options);
+        options.disk_reserve_bytes = if options.random_seed == 3 { 64 << 20 } else { 0 };
+    });
+    loaded(&cluster, sharded(4));
+    cluster.disk(3).set_capacity(Some(cluster.disk(3).used_bytes() + (32 << 20)));
+    until("node 3 is short", || cluster.any().cluster_status().nodes[2].is_short_of_room);
+    cluster.add();
+    until("it has given two replicas away", || {
+        let status = cluster.any().cluster_status();
+        status.nodes[2].replicas == 2 && status.nodes[3].replicas >= 2
+    });
+}
+
+#[test]
 fn a_new_node_gets_its_share_of_replicas_and_leaders() {
     let mut cluster = Cluster::with(3, impatient);
     loaded(&cluster, sharded(4));

@@ -4,6 +4,7 @@ use super::failures::fail_everywhere;
 use super::points::{Caught, crash_everywhere, record};
 use super::say;
 use super::script::Script;
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use vicinal_storage::{Bug, Failure, SimDisk};
 
@@ -71,17 +72,29 @@ fn try_script(bug: Bug, script: &Script) -> Result<(), Caught> {
     })
 }
 
+/// Panics unless a script passes without a bug, up to a crash at the call where one was caught.
+fn check_without_bug(script: &Script, calls: &[usize]) {
+    let mut images = record(script, &SimDisk::new(1));
+    images.retain(|image| calls.iter().any(|at| *at as u64 == image.at));
+    if let Err(Caught { at, how }) = crash_everywhere(script, &images, 4) {
+        panic!("{} fails at call {at} without a bug: {how}", script.name);
+    }
+}
+
 #[test]
 fn every_planted_bug_is_caught() {
     say(&format!("{:<22} {:<10} {:>5}  how", "planted bug", "caught by", "call"));
+    let mut calls = BTreeMap::new();
     let is_missed = |bug: &Bug| {
         let script = script_of(*bug);
         let Err(Caught { at, how }) = try_script(*bug, &script) else { return true };
         say(&format!("{:<22} {:<10} {at:>5}  {how:.150}", format!("{bug:?}"), script.word()));
+        calls.entry(script.name).or_insert((*bug, Vec::new())).1.push(at);
         false
     };
     let missed = Vec::from_iter(Bug::ALL.into_iter().filter(is_missed));
     assert_eq!(missed, [], "bugs that the harness does not notice");
+    calls.values().for_each(|(bug, calls)| check_without_bug(&script_of(*bug), calls));
 }
 
 #[test]
@@ -90,5 +103,6 @@ fn planted_bugs_of_tiers_are_caught() {
         let caught = try_script(bug, &Script::far(1)).err();
         let Caught { at, how } = caught.unwrap_or_else(|| panic!("{bug:?} is not noticed"));
         say(&format!("{bug:?}, call {at}: {how:.150}"));
+        check_without_bug(&Script::far(1), &[at]);
     }
 }

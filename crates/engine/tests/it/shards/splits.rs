@@ -3,14 +3,17 @@
 use super::check_sound;
 use crate::blocking::Blocking as _;
 use crate::catalogue::documents::document;
+use crate::crash::scheduler::JOBS;
 use crate::fixture::{
-    NAME, contents, delete, engine, flush, insert, nearest, open, range, rows, sharded, upsert,
+    NAME, contents, delete, engine, flush, insert, nearest, open, options, range, rows, sharded,
+    upsert,
 };
 use crate::segments::snapshot::{restore, take};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
 use vicinal_engine::{ApplyMode, Engine, RestoreAs, Write};
 use vicinal_storage::{Disk as _, SimDisk};
 use vicinal_types::{
@@ -42,6 +45,23 @@ fn shard_count(engine: &Engine) -> usize {
 fn split(engine: &Engine, shards: u32) {
     declare(engine, sharded(shards)).expect("more shards");
     until(|| shard_count(engine) == shards as usize);
+}
+
+/// Gives every thread of an engine without threads one step, and says whether any had work.
+fn step(engine: &Engine) -> bool {
+    let threads = [Log, Apply].into_iter().chain(JOBS.map(Job));
+    threads.filter(|thread| engine.step(*thread)).count() > 0
+}
+
+fn by_hand() -> Engine {
+    let options = options(std::sync::Arc::new(SimDisk::new(1)));
+    Engine::open_by_hand(options, |engine| _ = step(engine)).expect("an empty disk")
+}
+
+/// Runs a round of the splitter, and all that follows from it.
+fn look_for_splits(engine: &Engine) {
+    assert!(engine.step(Ticker));
+    while step(engine) {}
 }
 
 fn by_size() -> Scaling {
@@ -161,7 +181,8 @@ fn a_snapshot_amid_splits_has_every_row_once_and_splits_again_where_it_is_restor
 
 #[test]
 fn a_shard_splits_by_its_size_only_if_that_is_declared() {
-    let (_, engine) = engine();
+    let engine = by_hand();
+    engine.create_collection("", sharded(1), None).expect("a declaration");
     insert(&engine, &range(0..40_000), 0).expect("rows");
     flush(&engine);
     declare(
@@ -169,14 +190,23 @@ fn a_shard_splits_by_its_size_only_if_that_is_declared() {
         CollectionSpec { scaling: Scaling { auto_split: false, ..by_size() }, ..sharded(1) },
     )
     .expect("a size");
-    std::thread::park_timeout(Duration::from_millis(600));
+    look_for_splits(&engine);
     assert_eq!(engine.collection("", NAME).expect("it is there").spec.shards, 1);
     let declared = CollectionSpec { scaling: by_size(), ..sharded(1) };
     assert_eq!(
         declare(&engine, declared.clone()).expect("it may split"),
         ["auto_split false true"]
     );
-    until(|| shard_count(&engine) == 4);
+    look_for_splits(&engine);
+    assert_eq!(
+        engine.collection("", NAME).expect("it is there").spec.shards,
+        2,
+        "one round is enough"
+    );
+    until(|| {
+        look_for_splits(&engine);
+        shard_count(&engine) == 4
+    });
     assert_eq!(declare(&engine, declared).expect("the same file again"), [""; 0]);
     let shards = engine.describe("", NAME).expect("it is there").shards;
     assert!(shards.iter().all(|of| of.rows.abs_diff(10_000) < 20), "{shards:?}");
@@ -187,7 +217,7 @@ fn a_shard_splits_by_its_size_only_if_that_is_declared() {
 
 #[test]
 fn a_large_tenant_stays_whole_and_does_not_split_its_shard_in_vain() {
-    let engine = open(&SimDisk::new(1)).expect("an empty disk");
+    let engine = by_hand();
     let spec = CollectionSpec { scaling: by_size(), ..sharded(1) };
     let schema: Schema = spec.schema.clone().with_shard_key("number").expect("integers");
     engine.create_collection("", CollectionSpec { schema, ..spec }, None).expect("a declaration");
@@ -200,7 +230,7 @@ fn a_large_tenant_stays_whole_and_does_not_split_its_shard_in_vain() {
     (1..20).for_each(|key| write(0..10, key));
     write(0..30_000, 0);
     flush(&engine);
-    std::thread::park_timeout(Duration::from_millis(800));
+    look_for_splits(&engine);
     assert_eq!(engine.collection("", NAME).expect("it is there").spec.shards, 1);
     engine.close();
 }

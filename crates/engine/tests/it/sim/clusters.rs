@@ -14,11 +14,14 @@ mod far;
 mod faults;
 mod history;
 mod host;
+mod links;
 mod mishaps;
 mod network;
+mod recoveries;
 mod rivals;
 mod run;
 mod scaling;
+mod splits;
 mod tenants;
 mod world;
 
@@ -53,9 +56,10 @@ fn seeds_run_twice_leave_equal_traces() {
 fn the_simulator_finds_planted_bugs_of_schemas() {
     use vicinal_storage::Bug;
     for bug in [Bug::SchemaNotAwaited, Bug::DroppedColumnCounts] {
-        let planted = |seed, trace: &mut Trace| Run::play(seed, Setting::Planted(bug), trace);
-        let found = vicinal_cluster_tests::first_finding(0..100, planted);
-        let (seed, how) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
+        let planted = |seed, is_on: bool, trace: &mut Trace| {
+            Run::play(seed, Setting::Planted(is_on.then_some(bug)), trace)
+        };
+        let (seed, how) = vicinal_cluster_tests::find_planted(bug, 0..100, planted);
         crate::crash::say(&format!("{bug:?}, seed {seed}: {how:.200}"));
     }
 }

@@ -8,7 +8,7 @@ use crate::crash::say;
 use crate::crash::step::Step;
 use crate::crash::store::{Named, check_named, check_tidy, tiers_of};
 use std::time::Duration;
-use vicinal_cluster_tests::{Trace, check_repeats, first_finding, sweep};
+use vicinal_cluster_tests::{Trace, check_repeats, find_planted, sweep};
 use vicinal_storage::{Bug, SimDisk};
 
 #[rustfmt::skip]
@@ -125,8 +125,9 @@ fn far_seeds_run_twice_leave_equal_traces() {
 #[test]
 fn the_simulator_finds_planted_bugs_of_tiers() {
     for bug in Bug::OF_TIERS {
-        let found = first_finding(0..100, |seed, trace| run_with(Some(bug), seed, trace));
-        let (seed, how) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
+        let planted =
+            |seed, is_on: bool, trace: &mut Trace| run_with(is_on.then_some(bug), seed, trace);
+        let (seed, how) = find_planted(bug, 0..100, planted);
         say(&format!("{bug:?}, seed {seed}: {how:.150}"));
     }
 }

@@ -3,7 +3,7 @@
 use super::draw::Draw;
 use super::run::Run;
 use crate::crash::say;
-use vicinal_cluster_tests::first_finding;
+use vicinal_cluster_tests::find_planted;
 use vicinal_storage::{Bug, SimDisk};
 
 /// Seeds that may pass before a bug counts as missed.
@@ -21,15 +21,12 @@ const RARE: [Bug; 5] = [
 
 #[test]
 fn the_simulator_finds_planted_bugs() {
-    let is_missed = |bug: &Bug| {
-        let found = first_finding(0..SEEDS, |seed, trace| {
+    for bug in Bug::ALL.into_iter().filter(|bug| !RARE.contains(bug)) {
+        let (seed, how) = find_planted(bug, 0..SEEDS, |seed, is_on, trace| {
             let disk = SimDisk::new(seed);
-            disk.plant(Some(*bug));
+            disk.plant(is_on.then_some(bug));
             Run::new((seed, Draw::new(seed)), disk, trace).play();
         });
-        found.inspect(|(seed, how)| say(&format!("{bug:?}, seed {seed}: {how:.100}"))).is_none()
-    };
-    let missed: Vec<_> =
-        Bug::ALL.into_iter().filter(|bug| !RARE.contains(bug)).filter(is_missed).collect();
-    assert_eq!(missed, [], "bugs that the simulator does not find");
+        say(&format!("{bug:?}, seed {seed}: {how:.100}"));
+    }
 }

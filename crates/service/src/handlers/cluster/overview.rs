@@ -3,8 +3,8 @@
 use std::time::Duration;
 use vicinal_api::v1;
 use vicinal_engine::{
-    ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus, ShardStatus,
-    Shortage,
+    BrokenLink, ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus,
+    ShardStatus, Shortage,
 };
 use vicinal_types::NodeId;
 
@@ -21,7 +21,13 @@ pub(super) fn status_out(status: ClusterStatus) -> v1::StatusResponse {
         shortages: status.shortages.into_iter().map(shortage_out).collect(),
         skipped_sweep: status.skipped_sweep.unwrap_or_default(),
         store_failure: String::new(),
+        broken_links: status.broken_links.into_iter().map(link_out).collect(),
     }
+}
+
+fn link_out(link: BrokenLink) -> v1::BrokenLink {
+    let lane = link.fault.lane().unwrap_or_default().to_owned();
+    v1::BrokenLink { from_node: link.from.0, to_node: link.to.0, lane, text: link.to_string() }
 }
 
 fn node_out(node: NodeStatus) -> v1::ClusterNode {

@@ -5,21 +5,41 @@ use super::errands::Errand;
 use super::run::{Run, Setting};
 use crate::blocking::Blocking as _;
 use crate::crash::step::Stop;
-use crate::fixture::{NAME, insert, range};
+use crate::fixture::{NAME, delete, insert, range};
 use crate::sim::draw::Draw;
 use std::sync::atomic::Ordering;
-use vicinal_engine::{Engine, JobKind};
+use vicinal_engine::{Compaction, Engine, JobKind};
 use vicinal_storage::StoreFaults;
-use vicinal_types::{Cancel, CollectionSpec, ErrorKind, NodeId, Tier};
+use vicinal_types::{Cancel, CollectionSpec, ErrorKind, NodeId, Replication, Scaling, Tier};
 
 impl Run {
     /// A node with a collection of one shard, which should have three voters.
-    fn alone(declare: impl FnOnce(&mut CollectionSpec)) -> Self {
+    pub(super) fn alone(declare: impl FnOnce(&mut CollectionSpec)) -> Self {
         Self::alone_by(Draw::new(1), declare)
     }
 
+    /// Three nodes, and then a collection. Every job runs at once.
+    pub(super) fn joined_first(declare: impl FnOnce(&mut CollectionSpec)) -> Self {
+        let run = Self::with(Draw::new(1), Setting::Calm);
+        run.0.lock().options.compaction = Compaction::Automatic;
+        run.join_two();
+        let run = run.create(declare);
+        run.hurry();
+        run.pass(2_000);
+        run
+    }
+
+    pub(super) fn hurry(&self) {
+        let mut world = self.0.lock();
+        world.hosts.values_mut().flat_map(|host| &mut host.paces).for_each(|(_, pace)| *pace = 1);
+    }
+
     fn alone_by(draw: Draw, declare: impl FnOnce(&mut CollectionSpec)) -> Self {
-        let run = Self::with(draw, Setting::Calm);
+        Self::with(draw, Setting::Calm).create(declare)
+    }
+
+    fn create(self, declare: impl FnOnce(&mut CollectionSpec)) -> Self {
+        let run = self;
         let mut world = run.0.lock();
         (world.spec.shards, world.spec.replicas, world.spec.readers) = (1, None, 0);
         declare(&mut world.spec);
@@ -33,13 +53,13 @@ impl Run {
         run
     }
 
-    fn join_two(&self) {
+    pub(super) fn join_two(&self) {
         let addresses = [(); 2].map(|()| self.0.lock().new_address());
         self.carry_out(addresses.map(Errand::Join));
         self.pass(4_000);
     }
 
-    fn engine(&self, node: u64) -> Engine {
+    pub(super) fn engine(&self, node: u64) -> Engine {
         self.0.lock().host(NodeId(node)).engine.clone().expect("it runs")
     }
 }
@@ -150,4 +170,45 @@ fn a_flush_on_a_follower_is_not_told_an_old_failure_of_the_store() {
     objects.set_faults(StoreFaults::default());
     run.pass(2_500);
     flush(leader % 3 + 1).expect("the leader tries again at once");
+}
+
+#[test]
+fn a_strict_write_has_all_copies_or_says_what_became_of_it() {
+    let scaling =
+        Scaling { replication: Replication::Sync, sync_strict: true, ..Scaling::default() };
+    let run = Run::joined_first(|spec| spec.scaling = scaling);
+    let leader = run.engine(1).cluster_status().shards[1].leader.expect("a leader").0;
+    let write = |id| insert(&run.engine(leader), &[id], 0);
+    let copies = write(1).expect("all are there").copies.expect("a cluster counts them");
+    assert_eq!((copies.synced, copies.voters), (3, 3));
+    run.0.lock().host(NodeId(leader % 3 + 1)).until.paused = u64::MAX / 2;
+    let applied = write(2).expect_err("one voter is silent").to_string();
+    assert!(applied.contains("the write is applied, but only 2 of the 3 voters"), "{applied}");
+    run.pass(3_000);
+    let refused = write(3).expect_err("it is known to be away").to_string();
+    assert!(refused.starts_with("`sync_strict` asks for all voters"), "{refused}");
+    assert_eq!(run.engine(leader).count("", NAME).expect("a count"), 2);
+}
+
+/// Such a merge needs no pack, so each replica carries it out as soon as it can.
+#[test]
+fn a_split_does_not_cancel_a_far_merge_without_rows_on_a_slow_replica() {
+    let run = Run::alone_by(Draw::far(1), |spec| spec.tiering.tier = Tier::Far);
+    run.join_two();
+    run.hurry();
+    run.pass(6_000);
+    let leader = run.engine(1).cluster_status().shards[1].leader.expect("a leader").0;
+    let (engine, slow) = (run.engine(leader), leader % 3 + 1);
+    insert(&engine, &range(0..10), 0).expect("rows");
+    engine.flush("", NAME, true, &Cancel::never()).expect("a pack");
+    run.pass(2_000);
+    run.0.lock().host(NodeId(slow)).paces.retain(|(kind, _)| *kind != JobKind::Merge);
+    delete(&engine, &range(0..10)).expect("a delete");
+    engine.compact("", NAME, &Cancel::never()).expect("a merge");
+    run.declare_shards(2);
+    run.wait_for_shards(slow, 2);
+    run.0.lock().host(NodeId(slow)).paces.push((JobKind::Merge, 1));
+    run.pass(3_000);
+    let segments = run.engine(slow).describe("", NAME).expect("it is there").segments;
+    assert_eq!(segments.iter().map(|of| of.rows).sum::<u64>(), 0, "{segments:?}");
 }

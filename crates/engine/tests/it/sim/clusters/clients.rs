@@ -49,7 +49,7 @@ pub(super) struct Clients {
     requests: Vec<Request>,
     /// The places of the requests that have no outcome yet.
     pub(super) open: Vec<usize>,
-    /// The voters of each shard, as of the last write that most of them had.
+    /// The voters of each shard, as of its creation or the last write that most of them had.
     pub(super) voters: BTreeMap<ShardId, u32>,
     sender: Sender<Answer>,
     answers: Receiver<Answer>,

@@ -1,6 +1,6 @@
 //! The checks after the faults have ended.
 
-use super::network::contact_at;
+use super::network::{Millis, contact_at};
 use super::run::{HEALING_MAX, Run};
 use super::world::World;
 use crate::crash::check::is_sound;
@@ -10,10 +10,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 use vicinal_engine::{ClusterStatus, Contact, Engine, SegmentState};
-use vicinal_types::{Cancel, Clock as _, NodeId, SegmentId, ShardId};
+use vicinal_types::{Cancel, Clock as _, NodeId, ReplicaId, Result, SegmentId, ShardId};
 
 /// A new replica may have to fetch the indexes of dozens of segments, with a second for each job.
 const FLUSH_MAX: Duration = Duration::from_secs(120);
+
+/// The pause of a shard after a merge has failed, and a round of the ticker.
+const MERGE_PAUSE: Millis = 5_300;
 
 /// A segment with its rows, its deleted rows and its digest.
 type Layout = Vec<(SegmentId, u64, u64, Option<u64>)>;
@@ -61,23 +64,31 @@ impl Run {
             if compacts {
                 world.happen("compact", node);
             }
-            let (collection, clock) = (world.collection(node), world.hosts[&node].clock.clone());
+            let before = world.serving_replica(node, shard);
             drop(world);
-            let cancel = Cancel::new(clock.clone(), Some(clock.now() + FLUSH_MAX));
-            let part = collection.expect("a whole cluster has it").part(&[shard]);
-            let outcome = if compacts { part.compact(&cancel) } else { part.flush(true, &cancel) };
+            let mut outcome = self.seal(node, shard, compacts);
+            let has_moved =
+                || before.is_none() || self.0.lock().serving_replica(node, shard) != before;
+            // A merge that met one of the last faults is tried again after a pause.
+            if outcome.is_err() && compacts && !has_moved() {
+                self.pass(MERGE_PAUSE);
+                outcome = self.seal(node, shard, compacts);
+            }
             if let Err(error) = outcome {
-                let has_moved = !self.0.lock().replicas().contains(&(shard, node))
-                    || ["still being copied", "no replica on this node"]
-                        .iter()
-                        .any(|words| error.message().contains(words));
-                // A merge that met one of the last faults has not been tried again yet.
-                let is_early = compacts && error.message().starts_with("a merge failed");
-                assert!(has_moved || is_early, "node {node} cannot flush shard {shard}: {error}");
+                assert!(has_moved(), "node {node} cannot flush shard {shard}: {error}");
                 self.wait("the cluster is whole again", World::is_whole);
                 return self.flush();
             }
         }
+    }
+
+    fn seal(&self, node: NodeId, shard: ShardId, compacts: bool) -> Result<()> {
+        let world = self.0.lock();
+        let (collection, clock) = (world.collection(node), world.hosts[&node].clock.clone());
+        drop(world);
+        let cancel = Cancel::new(clock.clone(), Some(clock.now() + FLUSH_MAX));
+        let part = collection.expect("a whole cluster has it").part(&[shard]);
+        if compacts { part.compact(&cancel) } else { part.flush(true, &cancel) }.map(drop)
     }
 }
 
@@ -126,6 +137,13 @@ impl World {
 
     pub(super) fn is_at(&self, node: NodeId, contact: &Contact) -> bool {
         self.hosts.get(&node).is_some_and(|host| *contact == contact_at(host.address))
+    }
+
+    /// The replica of a shard that a node has open, by its own catalogue.
+    fn serving_replica(&self, node: NodeId, shard: ShardId) -> Option<ReplicaId> {
+        self.collection(node)?.part(&[shard]).describe().ok()?;
+        let of_shard = self.status(node)?.shards.into_iter().find(|of| of.shard == shard)?;
+        of_shard.replicas.iter().rfind(|it| it.node == node).map(|it| it.replica)
     }
 
     /// The replicas of the clients' collection.

@@ -343,6 +343,11 @@ impl World {
                 self.collection_id = Some(id);
                 self.history.slots = (0..IDS).map(|id| slot_of(id, &self.spec.schema)).collect();
                 self.history.learn(&routes);
+                // A reader may have come already.
+                let founders = |of: &ShardRoute| {
+                    (u32::try_from(of.nodes.len() + of.away.len()).expect("few") - 1) | 1
+                };
+                self.clients.voters = routes.iter().map(|of| (of.shard, founders(of))).collect();
             }
             Effect::Applied(applied) => self.operator.rivals.end(&applied),
             Effect::Rights(version) => self.clients.rights = version,

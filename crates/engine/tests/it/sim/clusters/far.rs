@@ -8,7 +8,7 @@ use crate::crash::say;
 use crate::crash::store::{Named, check_named, check_tidy};
 use crate::sim::draw::Draw;
 use std::collections::BTreeMap;
-use vicinal_cluster_tests::{Trace, check_repeats, first_finding, sweep};
+use vicinal_cluster_tests::{Trace, check_repeats, find_planted, first_finding, sweep};
 use vicinal_storage::{Bug, SimObjects, StoreFaults};
 use vicinal_types::{CollectionId, Error, ErrorKind, NodeId, Tier};
 
@@ -127,18 +127,8 @@ impl Run {
     }
 }
 
-fn run_with(setting: Setting, seed: u64, trace: &mut Trace) {
-    let run = Run::with(Draw::far(seed), setting);
-    // With several replicas the skipped node must lag far behind, which takes dozens of seeds.
-    if matches!(setting, Setting::Planted(Bug::SweepSkipsNode)) {
-        let spec = &mut run.0.lock().spec;
-        (spec.shards, spec.replicas, spec.readers) = (4, Some(1), 0);
-    }
-    run.play_through(trace);
-}
-
 fn run(seed: u64, trace: &mut Trace) {
-    run_with(Setting::Faults, seed, trace);
+    Run::with(Draw::far(seed), Setting::Faults).play_through(trace);
 }
 
 #[test]
@@ -163,9 +153,15 @@ fn far_seeds_run_twice_leave_equal_traces() {
 #[test]
 fn the_simulator_finds_planted_bugs_of_tiers() {
     for bug in Bug::OF_TIERS {
-        let found =
-            first_finding(0..100, |seed, trace| run_with(Setting::Planted(bug), seed, trace));
-        let (seed, how) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
+        let (seed, how) = find_planted(bug, 0..100, |seed, is_on, trace| {
+            let run = Run::with(Draw::far(seed), Setting::Planted(is_on.then_some(bug)));
+            // With several replicas the skipped node must lag far behind, which takes dozens of seeds.
+            if bug == Bug::SweepSkipsNode {
+                let spec = &mut run.0.lock().spec;
+                (spec.shards, spec.replicas, spec.readers) = (4, Some(1), 0);
+            }
+            run.play_through(trace);
+        });
         say(&format!("{bug:?}, seed {seed}: {how:.200}"));
     }
 }

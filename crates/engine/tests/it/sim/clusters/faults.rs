@@ -22,6 +22,7 @@ pub(super) const EVENTS: &[&str] = &[
     "cut off",
     "cut off one way",
     "link cut",
+    "large packets are lost",
     "restart at a new address",
 ];
 
@@ -47,7 +48,9 @@ impl World {
 
     pub(super) fn tick_faults(&mut self) {
         if self.now >= self.partition_until {
-            self.network.lock().weather.partition.clear();
+            let weather = &mut self.network.lock().weather;
+            weather.partition.clear();
+            weather.narrow.clear();
         }
         for host in self.hosts.values_mut() {
             if (1..=self.now).contains(&host.until.disk_full) {
@@ -133,6 +136,16 @@ impl World {
                 (host.is_troubled, host.address) = (true, address);
                 host.disk.power_off();
                 "restart at a new address"
+            }
+            24 => {
+                let ways = Vec::from_iter(self.hosts.keys().map(|to| (node, *to)));
+                let is_inward = self.draw.one_in(3);
+                let turned = ways
+                    .into_iter()
+                    .map(|(from, to)| if is_inward { (to, from) } else { (from, to) });
+                self.network.lock().weather.narrow = turned.collect();
+                self.partition_until = until;
+                "large packets are lost"
             }
             10..18 => self.hinder(node, kind - 10, until),
             _ => self.part(node, until),

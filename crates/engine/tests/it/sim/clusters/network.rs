@@ -15,10 +15,14 @@ use vicinal_types::{Error, NodeId, Result};
 pub(super) const EVENTS: &[&str] = &[
     "packet lost",
     "packet stopped by a partition",
+    "large packet lost",
     "packet repeated",
     "packet seconds late",
     "call for files",
 ];
+
+/// The longest packet that passes a narrow link.
+const SMALL_BYTES_MAX: usize = 1_400;
 
 /// Milliseconds since the run began.
 pub(super) type Millis = u64;
@@ -61,6 +65,8 @@ pub(super) enum Kind {
 pub(super) struct Weather {
     /// Pairs of a sender and a receiver that are cut off.
     pub(super) partition: BTreeSet<(NodeId, NodeId)>,
+    /// Pairs between which only small packets pass.
+    pub(super) narrow: BTreeSet<(NodeId, NodeId)>,
     pub(super) lost: u64,
     pub(super) repeated: u64,
     pub(super) late: u64,
@@ -212,10 +218,18 @@ impl Network {
     }
 
     fn send_off(&mut self, packet: Packet, draw: &mut Draw, trace: &mut Trace) {
-        let Weather { ref partition, lost, repeated, late, delay_max } = self.weather;
+        let Weather { ref partition, ref narrow, lost, repeated, late, delay_max } = self.weather;
         if partition.contains(&(packet.from, packet.to)) {
             trace.count("packet stopped by a partition");
             return self.lose(&packet, draw.within(0..3_000));
+        }
+        // Reports go through, as they do while they are short.
+        let is_report = matches!(packet.kind, Kind::Request(_, CallLane::Beat));
+        if narrow.contains(&(packet.from, packet.to))
+            && packet.bytes.len() > SMALL_BYTES_MAX
+            && !is_report
+        {
+            return trace.count("large packet lost");
         }
         let mut strikes = |share, event, draw: &mut Draw| {
             (draw.within(0..1_000) < share).then(|| trace.count(event)).is_some()

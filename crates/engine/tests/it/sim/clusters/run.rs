@@ -27,8 +27,8 @@ pub(super) enum Setting {
     /// The network and the machines work.
     Calm,
     Faults,
-    /// Faults, and a bug on every node.
-    Planted(vicinal_storage::Bug),
+    /// Faults without a mishap, and perhaps a bug on every node.
+    Planted(Option<vicinal_storage::Bug>),
 }
 
 /// The world is locked for each tick, and free while a call of the operator waits.

@@ -7,7 +7,7 @@ use crate::crash::change::Change;
 use crate::crash::say;
 use crate::fixture::range;
 use crate::sim::draw::IDS;
-use vicinal_cluster_tests::{Trace, first_finding};
+use vicinal_cluster_tests::{Trace, find_planted};
 use vicinal_engine::WriteOutcome;
 use vicinal_storage::Bug;
 use vicinal_types::{NodeId, Replication, Scaling};
@@ -52,6 +52,9 @@ impl World {
             all.iter().find(|of| of.shard_count > known).and_then(|of| of.routes().ok())
         {
             self.history.learn(&routes);
+            let voters = &mut self.clients.voters;
+            let fewest = voters.values().copied().min().expect("the first shards are known");
+            routes.iter().for_each(|route| _ = voters.entry(route.shard).or_insert(fewest));
             self.trace.count("split");
             self.spec.schema.shard_key().inspect(|_| self.trace.count("split with a shard key"));
             if self.now < self.calm_at {
@@ -69,8 +72,11 @@ impl World {
     pub(super) fn check_copies(&mut self, outcome: &WriteOutcome) {
         let Some(copies) = outcome.copies else { return };
         // A write right behind a change of voters may be committed by the earlier ones.
+        // A child begins with the voters of its parent.
         let known = &mut self.clients.voters;
-        let earlier = outcome.positions.iter().map(|(shard, _)| *known.get(shard).unwrap_or(&1));
+        let fewest = known.values().copied().min().expect("the first shards are known");
+        let earlier =
+            outcome.positions.iter().map(|(shard, _)| known.get(shard).copied().unwrap_or(fewest));
         let voters = earlier.fold(copies.voters, u32::min);
         let least = if copies.is_pending { 1 } else { voters / 2 + 1 };
         assert!((least..=copies.voters).contains(&copies.synced), "{outcome:?}");
@@ -163,9 +169,10 @@ fn a_split_survives_a_power_failure_at_every_disk_call() {
 #[test]
 fn the_simulator_finds_planted_bugs_of_splits() {
     for bug in Bug::OF_SPLITS {
-        let planted = |seed, trace: &mut Trace| Run::play(seed, Setting::Planted(bug), trace);
-        let (seed, how) =
-            first_finding(0..100, planted).unwrap_or_else(|| panic!("{bug:?} is not found"));
+        let planted = |seed, is_on: bool, trace: &mut Trace| {
+            Run::play(seed, Setting::Planted(is_on.then_some(bug)), trace)
+        };
+        let (seed, how) = find_planted(bug, 0..100, planted);
         say(&format!("{bug:?}, seed {seed}: {how:.200}"));
     }
 }

@@ -150,7 +150,7 @@ impl World {
     pub(super) fn new_disk(&mut self) -> SimDisk {
         let disk = SimDisk::new(self.draw.within(0..u64::MAX));
         if let Setting::Planted(bug) = self.setting {
-            disk.plant(Some(bug));
+            disk.plant(bug);
         }
         disk
     }
