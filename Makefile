@@ -21,7 +21,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -100,6 +100,9 @@ sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|
 	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
 		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 \
 		$(if $(BUGS),planted$(if $(FAR),_bugs_of_tiers),$(if $(FAR),far_)seeds_find_nothing $(if $(FAR),,a_split_survives))
+
+partitions: program ## Breaks the network between three real servers, in namespaces: ROUNDS=12 SEED=1
+	tests/partitions/check.sh $(TESTED) --rounds $(or $(ROUNDS),12) --seed $(or $(SEED),1)
 
 fuzz: deps ## Looks for stored bytes that break a decoder, FUZZ_SECONDS=60 for each target
 	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)

@@ -2,10 +2,11 @@
 # Installs what building Vicinal needs beside Rust, on Debian 12, Ubuntu 22.04 and
 # later. Does nothing, quickly, when everything is there. Run by `make deps`.
 #
-#   deploy/install-deps.sh [--faiss | --browser]
+#   deploy/install-deps.sh [--faiss | --browser | --network]
 #
 # --faiss: also what the feature `faiss` needs, on Debian 12, Ubuntu 24.04 and later.
 # --browser: only Chromium and curl, which the tests of the HTTP port use.
+# --network: only ip and nft, which the tests of partitions use.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -18,14 +19,16 @@ faiss_packages=(cmake libopenblas-dev)
 case ${1:-} in
     '') ;;
     --faiss) packages+=("${faiss_packages[@]}") ;;
-    --browser)
+    --browser | --network)
         packages=()
-        for program in chromium curl; do
-            command -v "$program" >/dev/null || packages+=("$program")
+        [[ $1 == --browser ]] && wanted=(chromium curl) || wanted=(ip:iproute2 nft:nftables)
+        for program in "${wanted[@]}"; do
+            command -v "${program%:*}" >/dev/null || packages+=("${program#*:}")
         done
+        is_for_tests=yes
         ((${#packages[@]} > 0)) || exit 0
         ;;
-    *) printf 'deps: unknown option %s; there are --faiss and --browser\n' "$1" >&2; exit 1 ;;
+    *) printf 'deps: unknown option %s; there are --faiss, --browser and --network\n' "$1" >&2; exit 1 ;;
 esac
 
 say() { printf 'deps: %s\n' "$*"; }
@@ -82,11 +85,11 @@ install_toolchain() {
 if command -v dpkg-query >/dev/null; then
     read -r -a missing <<<"$(missing_packages | tr '\n' ' ')"
     ((${#missing[@]} == 0)) || install_packages "${missing[@]}"
-elif [[ ${1:-} == --browser ]]; then
+elif [[ -v is_for_tests ]]; then
     fail "not a Debian or Ubuntu system: install ${packages[*]} by hand"
 elif ! pkg-config --exists hwloc 2>/dev/null; then
     fail "not a Debian or Ubuntu system: install gcc, g++, make, pkg-config and the headers of hwloc 2 by hand"
 elif [[ ${1:-} == --faiss ]]; then
     say "not a Debian or Ubuntu system: faiss also needs cmake 3.24 and OpenBLAS"
 fi
-[[ ${1:-} == --browser ]] || install_toolchain
+[[ -v is_for_tests ]] || install_toolchain
