@@ -1,6 +1,7 @@
 //! Finds the splits that a shard has been through, or has in its log, while it is not open.
 
 use super::folder::SEED_DIRECTORY;
+use super::fork::has_manifest;
 use super::manifest::Body;
 use crate::command::format::{self, Kind};
 use crate::command::{CommandTime, Header, Split, decode_text, encode_own};
@@ -53,7 +54,7 @@ impl Lineage {
         Ok(Some(Self { splits, index: applied.index, term: applied.term }))
     }
 
-    /// The splits of a replica once it has applied all of its log. None if its log begins behind its files.
+    /// The splits of a replica once it has applied all of its log. None if its log begins behind an entry, and it has no files.
     ///
     /// # Errors
     /// If a manifest or an entry cannot be read.
@@ -67,8 +68,12 @@ impl Lineage {
         let purged = log.purged(group).index;
         if lineage.index < purged {
             let seed = Self::of_folder(disk, &dir.join(SEED_DIRECTORY))?;
-            let Some(seed) = seed.filter(|seed| seed.index == purged) else { return Ok(None) };
-            lineage = seed;
+            match seed.filter(|seed| seed.index == purged) {
+                Some(seed) => lineage = seed,
+                // A damaged manifest is no reason to give up the files.
+                None if has_manifest(&**disk, dir)? => {}
+                None => return Ok(None),
+            }
         }
         for entry in log.entries_after(group, lineage.index) {
             let entry = entry?;
