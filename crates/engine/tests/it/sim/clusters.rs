@@ -17,6 +17,7 @@ mod host;
 mod links;
 mod mishaps;
 mod network;
+mod pairs;
 mod recoveries;
 mod rivals;
 mod run;

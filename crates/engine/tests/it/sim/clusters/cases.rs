@@ -38,7 +38,7 @@ impl Run {
         Self::with(draw, Setting::Calm).create(declare)
     }
 
-    fn create(self, declare: impl FnOnce(&mut CollectionSpec)) -> Self {
+    pub(super) fn create(self, declare: impl FnOnce(&mut CollectionSpec)) -> Self {
         let run = self;
         let mut world = run.0.lock();
         (world.spec.shards, world.spec.replicas, world.spec.readers) = (1, None, 0);

@@ -25,6 +25,10 @@ pub(super) const BOUNDED: Millis = 400;
 /// node. With one a turn, those questions would queue up for seconds, and each file of a seed too.
 const TRANSFER_JOBS: usize = 4;
 
+/// The jobs for the store that run in one turn, as several workers would. A node with four shards gets
+/// 12 a second from the retries of six updates, and its slowest pace has ten turns.
+const STORE_JOBS: usize = 4;
+
 /// Short enough for some faults to outlast it.
 const REPLACE_AFTER: Duration = Duration::from_secs(5);
 
@@ -179,7 +183,8 @@ impl Host {
             engine.step(Ticker);
         }
         let has_run = |(kind, pace): &&(JobKind, u64)| {
-            let jobs_max = if *kind == JobKind::Transfer { TRANSFER_JOBS } else { 1 };
+            let several = [(JobKind::Transfer, TRANSFER_JOBS), (JobKind::Store, STORE_JOBS)];
+            let jobs_max = several.iter().find(|(of, _)| of == kind).map_or(1, |(_, jobs)| *jobs);
             draw.one_in(*pace) && (0..jobs_max).take_while(|_| engine.step(Job(*kind))).count() > 0
         };
         self.paces.iter().filter(has_run).map(|(kind, _)| *kind).collect()

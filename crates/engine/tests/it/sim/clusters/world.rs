@@ -64,8 +64,10 @@ pub(super) struct World {
     pub(super) history: History,
     pub(super) operator: Operator,
     pub(super) warnings: Warnings,
+    /// Is called between two ticks of a call that waits.
+    pub(super) meanwhile: Option<Arc<dyn Fn() + Send + Sync>>,
     /// The digest of each segment, and the first node that had it.
-    digests: BTreeMap<(ShardId, SegmentId), (u64, NodeId)>,
+    pub(super) digests: BTreeMap<(ShardId, SegmentId), (u64, NodeId)>,
 }
 
 impl World {
@@ -114,6 +116,7 @@ impl World {
             history: History::default(),
             operator: Operator::default(),
             warnings: Warnings::default(),
+            meanwhile: None,
             digests: BTreeMap::new(),
         }
     }
@@ -338,6 +341,8 @@ impl World {
             let world = this.upgrade().expect("engines end with their world");
             world.try_lock().expect("no step of an engine waits").tick();
             try_rival(&world);
+            let meanwhile = world.lock().meanwhile.clone();
+            meanwhile.inspect(|meanwhile| meanwhile());
         };
         let join = self.hosts.values().filter(|it| it.is_member).map(|it| it.address).collect();
         let host = self.hosts.get_mut(&node).expect("hosts are never forgotten");
