@@ -66,6 +66,14 @@ fn every_dependency_is_used_and_has_its_reason() {
 }
 
 #[test]
+fn the_shipped_program_is_linked_at_the_highest_level() {
+    let tree = Tree::read();
+    let levels =
+        tree.text("Cargo.toml").split("\n[").find(|it| it.starts_with("profile.dist.package"));
+    assert!(levels.expect("the section").lines().any(|line| line == "vicinal = { opt-level = 3 }"));
+}
+
+#[test]
 fn files_are_at_most_600_lines() {
     check_rust(shape::long_file);
 }
