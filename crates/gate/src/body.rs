@@ -5,12 +5,13 @@
 //! that each stay below the limit of one message would fill the memory together.
 
 use crate::record::Record;
+use crate::watch::Watch;
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use std::ops::RangeInclusive;
 use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::Sleep;
@@ -89,14 +90,14 @@ pub(crate) struct Charge {
     bytes: AtomicUsize,
     /// The part of them that its decoded message takes.
     built_bytes: AtomicUsize,
-    /// Whether its work runs [aside](crate::aside).
-    is_aside: AtomicBool,
+    /// Is set once its work runs [aside](crate::aside).
+    watch: OnceLock<Arc<Watch>>,
 }
 
 impl Charge {
     /// An empty charge.
     pub(crate) fn new(budget: Arc<Budget>) -> Self {
-        Self { budget, bytes: 0.into(), built_bytes: 0.into(), is_aside: false.into() }
+        Self { budget, bytes: 0.into(), built_bytes: 0.into(), watch: OnceLock::new() }
     }
 
     /// Bytes of the request's messages so far.
@@ -104,13 +105,14 @@ impl Charge {
         (self.bytes.load(Ordering::Relaxed) - self.built_bytes.load(Ordering::Relaxed)) as u64
     }
 
-    pub(crate) fn is_aside(&self) -> bool {
-        self.is_aside.load(Ordering::Relaxed)
+    /// None unless the request runs aside.
+    pub(crate) fn watch(&self) -> Option<&Arc<Watch>> {
+        self.watch.get()
     }
 
     /// Says whether that is new.
     pub(crate) fn set_aside(&self) -> bool {
-        !self.is_aside.swap(true, Ordering::Relaxed)
+        self.watch.set(Arc::default()).is_ok()
     }
 
     /// The most that one message may build.

@@ -9,6 +9,7 @@ use crate::record::{Demand, Record};
 use crate::rpc::Rpc;
 use crate::shapes::{Shape, Shapes, Weight};
 use crate::turns::Turns;
+use crate::watch::look;
 use bytes::Bytes;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, OnceLock};
@@ -286,6 +287,7 @@ impl Call {
         if timeout.is_some() {
             self.record().facts.lock().timeout = timeout;
         }
+        given.into_iter().for_each(|given| self.decode_within(given));
         let deadline = timeout.map(|timeout| self.record().journal.start() + timeout);
         CancelOnDrop { cancel: Cancel::new(Arc::clone(clock), deadline), clock: Arc::clone(clock) }
     }
@@ -304,7 +306,15 @@ impl Call {
     /// may take more than a millisecond.
     pub async fn step_aside(&self) {
         if self.context.charge.set_aside() {
+            self.context.timeout.into_iter().for_each(|timeout| self.decode_within(timeout));
             tokio::task::yield_now().await;
+        }
+    }
+
+    /// Notes a timeout for the decoding that runs aside. It counts from the request's start.
+    pub fn decode_within(&self, timeout: Duration) {
+        if let Some(watch) = self.context.charge.watch() {
+            watch.end_by(self.record().journal.start() + timeout);
         }
     }
 
@@ -321,6 +331,7 @@ impl Call {
         }
         let Weight { built_bytes: bytes, longest_text: (len, field) } =
             shapes.weight(shape, message);
+        look()?;
         check_text(len, field)?;
         if bytes >= 4 * LONG_BYTES {
             self.step_aside().await;

@@ -337,7 +337,11 @@ impl Gate {
     }
 
     async fn guarded(&self, charge: &Charge, answer: Answer) -> Response {
-        match self.aside.run(charge, CatchPanic(answer)).await {
+        let outcome = match self.aside.run(charge, CatchPanic(answer)).await {
+            Ok(outcome) => outcome,
+            Err(stopped) => return status(&stopped.into()).into_http(),
+        };
+        match outcome {
             Ok(Ok(response)) => {
                 let status = response.extensions().get::<Status>();
                 let renamed =

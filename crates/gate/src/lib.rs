@@ -37,6 +37,7 @@ mod shapes;
 mod timeout;
 mod trace;
 mod turns;
+mod watch;
 mod windows;
 
 pub use aside::LONG_BYTES;
@@ -52,4 +53,5 @@ pub use record::{Records, SLOW_ENTRIES_MAX, SlowRequest, Tally, TraceQueue, View
 pub use rpc::{Requirement, Rpc};
 pub use shapes::{Content, Shape, Shapes};
 pub use trace::Trace;
+pub use watch::{look, spend};
 pub use windows::{Stretches, Windows, add_node, fill_percentiles};

@@ -3,6 +3,7 @@
 //! Two bytes on the wire can become a struct of hundreds. The prediction comes from the descriptors,
 //! so it covers every field without a word about it.
 
+use crate::watch::spend;
 use prost::Message as _;
 use prost::encoding::{WireType, decode_key, decode_varint};
 use prost_types::field_descriptor_proto::{Label, Type};
@@ -120,7 +121,8 @@ impl Shapes {
         ))
     }
 
-    /// A damaged message counts up to its damage, where the decoder stops too.
+    /// A damaged message counts up to its damage, where the decoder stops too. The walk also ends when its
+    /// request is no longer wanted, so [look](crate::look) before you trust the weight.
     pub(crate) fn weight(&self, shape: Shape, message: &[u8]) -> Weight<'_> {
         let mut weight = Weight::default();
         let _is_whole = self.walk(shape, message, DEPTH_MAX, &mut weight);
@@ -135,6 +137,7 @@ impl Shapes {
         weight: &mut Weight<'a>,
     ) -> Option<()> {
         while !rest.is_empty() {
+            spend(0).ok()?;
             let (number, value) = Value::next(&mut rest)?;
             let value = if let Value::Bytes(bytes) = value { bytes } else { &[] };
             let field = self.messages[shape.0].iter().find(|of| of.number == number);

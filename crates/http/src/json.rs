@@ -7,7 +7,8 @@ use serde::{Deserialize, forward_to_deserialize_any};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
 use std::fmt::{self, Display};
-use vicinal_gate::{TEXT_BYTES_MAX, check_text};
+use std::time::Duration;
+use vicinal_gate::{TEXT_BYTES_MAX, check_text, spend};
 use vicinal_types::{Error, Result, limits};
 
 /// More keys than any body or row can use.
@@ -68,9 +69,10 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    pub(crate) fn of(text: &[u8]) -> Self {
+    pub(crate) fn of(text: &[u8]) -> Result<Self> {
         let (mut parts, mut at) = (Self::default(), 0);
         while let Some(found) = memchr::memchr3(b'[', b'{', b'"', &text[at..]) {
+            spend(found)?;
             parts.items += memchr::memchr_iter(b',', &text[at..at + found]).count();
             at += found + 1;
             match text[at - 1] {
@@ -83,7 +85,7 @@ impl Parts {
             }
         }
         parts.items += memchr::memchr_iter(b',', &text[at..]).count();
-        parts
+        Ok(parts)
     }
 
     fn check(&self) -> Result<(), String> {
@@ -101,6 +103,7 @@ impl Parts {
 pub(crate) fn check_texts(json: &[u8], bulk_key: Option<&str>) -> Result<()> {
     let (mut at, mut key) = (0, Cow::from("body"));
     while let Some(found) = memchr::memchr(b'"', &json[at..]) {
+        spend(found)?;
         let is_value = json[at..at + found].trim_ascii() == b":";
         let start = at + found + 1;
         at = end_of_text(json, start);
@@ -151,10 +154,21 @@ impl<'a> Keys<'a> {
         left.retain(|(_, value)| !is_null(value));
         for (key, value) in left.iter().filter(|(key, _)| !BULKY.contains(&key.as_ref())) {
             if value.get().len() > OBJECTS_MAX {
-                Parts::of(value.get().as_bytes()).check().map_err(|reason| at(key, reason))?;
+                Parts::of(value.get().as_bytes())?.check().map_err(|reason| at(key, reason))?;
             }
         }
         Ok(Self { left, known: Vec::new() })
+    }
+
+    /// The request's own timeout, if it names a valid one. The key is not taken.
+    pub(crate) fn timeout(&self) -> Option<Duration> {
+        let (_, value) = self.left.iter().find(|(key, _)| key == "timeout_ms")?;
+        value
+            .get()
+            .parse()
+            .ok()
+            .filter(|ms: &u32| *ms > 0)
+            .map(|ms| Duration::from_millis(ms.into()))
     }
 
     /// Reads the keys that are fields of `T`.
@@ -164,6 +178,7 @@ impl<'a> Keys<'a> {
         self.known.extend(fields);
         let own: Entries<'_> =
             self.left.extract_if(.., |(key, _)| fields.contains(&key.as_ref())).collect();
+        spend(own.iter().map(|(_, value)| value.get().len()).sum())?;
         let from = || {
             let pairs = own.iter().map(|(key, value)| (key.as_ref(), *value));
             MapDeserializer::<_, serde_json::Error>::new(pairs)
@@ -276,7 +291,8 @@ impl<'a> Visitor<'a> for Array {
 
     fn visit_seq<A: SeqAccess<'a>>(self, mut from: A) -> Result<Self::Value, A::Error> {
         let (mut items, max) = (Vec::new(), self.0);
-        while let Some(item) = from.next_element()? {
+        while let Some(item) = from.next_element::<&RawValue>()? {
+            spend(item.get().len()).map_err(de::Error::custom)?;
             if items.len() == max {
                 return Err(de::Error::custom(format!("it has more than {max} items, the limit")));
             }
@@ -301,7 +317,8 @@ impl<'a> Visitor<'a> for Object {
 
     fn visit_map<A: MapAccess<'a>>(self, mut from: A) -> Result<Self::Value, A::Error> {
         let (mut entries, max) = (Vec::new(), self.0);
-        while let Some((Key(key), value)) = from.next_entry()? {
+        while let Some((Key(key), value)) = from.next_entry::<_, &RawValue>()? {
+            spend(value.get().len()).map_err(de::Error::custom)?;
             if entries.len() == max {
                 return Err(de::Error::custom(format!("it has more than {max} keys, the limit")));
             }

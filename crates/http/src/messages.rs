@@ -1,14 +1,18 @@
 //! The messages of gRPC as JSON, by their descriptors.
 
-use crate::json::{described, parse_error};
+use crate::json::{Parts, described, parse_error};
 use prost::Message;
 use prost_reflect::{
     DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions, Value,
 };
 use serde::{Serialize, Serializer};
+use std::io::{self, BufReader, Read};
 use std::sync::LazyLock;
-use vicinal_gate::Rpc;
+use vicinal_gate::{LONG_BYTES, Rpc, look, spend};
 use vicinal_types::{Error, Result};
+
+/// So many values take some tens of milliseconds. A body with more is read through [`Watched`], which is slower.
+const UNWATCHED_VALUES_MAX: usize = 50_000;
 
 pub(crate) static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
     DescriptorPool::decode(vicinal_api::DESCRIPTORS).expect("the build has checked the descriptors")
@@ -76,14 +80,13 @@ pub(crate) fn method(rpc: Rpc) -> MethodDescriptor {
 
 /// Encodes a request that came as JSON. A write that names no request id gets this one.
 pub(crate) fn encode(kind: MessageDescriptor, text: &[u8], request_id: &[u8]) -> Result<Vec<u8>> {
-    let mut track = serde_path_to_error::Track::new();
-    let mut from = serde_json::Deserializer::from_slice(text);
-    let tracked = serde_path_to_error::Deserializer::new(&mut from, &mut track);
-    let mut message = DynamicMessage::deserialize(kind, tracked).map_err(|error| {
-        let (path, error) = (described(&track.path()), parse_error(&error));
-        Error::invalid(if path.is_empty() { error } else { format!("{path}: {error}") })
-    })?;
-    from.end().map_err(|error| Error::invalid(parse_error(&error)))?;
+    let has_many = text.len() >= LONG_BYTES && Parts::of(text)?.items > UNWATCHED_VALUES_MAX;
+    let mut message = if has_many {
+        parse(kind, serde_json::Deserializer::from_reader(BufReader::new(Watched(text))))?
+    } else {
+        parse(kind, serde_json::Deserializer::from_slice(text))?
+    };
+    look()?;
     if !request_id.is_empty()
         && let Some(Value::Message(options)) = message.get_field_by_name_mut("options")
         && let Some(Value::Bytes(own)) = options.get_field_by_name_mut("request_id")
@@ -91,7 +94,33 @@ pub(crate) fn encode(kind: MessageDescriptor, text: &[u8], request_id: &[u8]) ->
     {
         *own = request_id.to_vec().into();
     }
-    Ok(message.encode_to_vec())
+    let encoded = message.encode_to_vec();
+    look()?;
+    Ok(encoded)
+}
+
+fn parse<'a>(
+    kind: MessageDescriptor,
+    mut from: serde_json::Deserializer<impl serde_json::de::Read<'a>>,
+) -> Result<DynamicMessage> {
+    let mut track = serde_path_to_error::Track::new();
+    let tracked = serde_path_to_error::Deserializer::new(&mut from, &mut track);
+    let message = DynamicMessage::deserialize(kind, tracked).map_err(|error| {
+        let (path, error) = (described(&track.path()), parse_error(&error));
+        Error::invalid(if path.is_empty() { error } else { format!("{path}: {error}") })
+    })?;
+    from.end().map_err(|error| Error::invalid(parse_error(&error)))?;
+    Ok(message)
+}
+
+/// A text that breaks off when its request is no longer wanted.
+struct Watched<'a>(&'a [u8]);
+
+impl Read for Watched<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        spend(buffer.len()).map_err(io::Error::other)?;
+        self.0.read(buffer)
+    }
 }
 
 /// An encoded answer as a line of protobuf's JSON.

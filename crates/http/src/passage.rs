@@ -225,7 +225,7 @@ fn as_utf8(text: Bytes) -> Result<Bytes> {
 
 /// Counts the values of a JSON text without building them.
 fn value_count(text: &[u8]) -> Result<usize> {
-    let Parts { lists, objects, items, .. } = Parts::of(text);
+    let Parts { lists, objects, items, .. } = Parts::of(text)?;
     let count = items + OBJECT_VALUES * (objects + lists);
     if count > VALUES_MAX {
         return Err(Error::invalid(format!(

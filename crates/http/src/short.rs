@@ -17,7 +17,6 @@ mod writes;
 
 pub(crate) use asked::Target;
 
-use crate::json::Keys;
 use crate::passage::{Errand, Passage, RetryKey};
 use crate::reply::Work;
 use asked::Asked;
@@ -70,7 +69,7 @@ macro_rules! routes {
             parts: &[$(<$kind>::json_schema),*],
             answer: <$answer>::json_schema,
             begin: |asked, text| {
-                let keys = &mut Keys::of(text)?;
+                let keys = &mut asked.keys(text)?;
                 $(let $part = keys.take::<$kind>();)*
                 // A mistyped key explains a missing one.
                 keys.end()?;

@@ -166,7 +166,9 @@ impl Table {
 }
 
 fn decode<Q: Message + Default>(message: Bytes) -> Outcome<Q> {
-    Q::decode(message).map_err(Failure::invalid)
+    let request = Q::decode(message).map_err(Failure::invalid)?;
+    vicinal_gate::look().map_err(Failure::invalid)?;
+    Ok(request)
 }
 
 /// Encodes an answer with its status. Handlers leave that field out, and it is appended here: a

@@ -3,7 +3,7 @@
 use super::Route;
 use super::options::{Filtered, Writing};
 use crate::handlers::Handlers;
-use crate::json::{shown, unknown};
+use crate::json::{Keys, shown, unknown};
 use crate::reply::aside;
 use crate::rows::Tenant;
 use percent_encoding::percent_decode_str;
@@ -60,6 +60,13 @@ impl Target {
 }
 
 impl Asked {
+    /// Finds the keys of the body. Their values are read within the timeout that it names.
+    pub(super) fn keys<'a>(&self, text: &'a [u8]) -> Result<Keys<'a>> {
+        let keys = Keys::of(text)?;
+        keys.timeout().into_iter().for_each(|timeout| self.call.decode_within(timeout));
+        Ok(keys)
+    }
+
     /// The database and the collection, for a message.
     pub(super) fn names(&self) -> (String, String) {
         (self.target.database.clone(), self.target.collection.clone())

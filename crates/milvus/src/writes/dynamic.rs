@@ -36,6 +36,7 @@ pub(super) fn read(field: Option<field_data::Field>) -> Outcome<Cells> {
 pub(super) fn check_undeclared(view: &View, columns: &[Column]) -> Outcome<()> {
     let Some(column) = column(view, columns) else { return Ok(()) };
     for text in (0..column.cells.len()).filter_map(|row| text_at(column, row)) {
+        vicinal_gate::spend(text.len()).map_err(Failure::invalid)?;
         for key in object(text)?.keys() {
             if key == NAME {
                 return Err(Failure::invalid(format!("cannot set json key to: {NAME}")));

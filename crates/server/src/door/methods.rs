@@ -10,7 +10,7 @@ use tokio_stream::{Stream, StreamExt as _};
 use tonic::server::{Grpc, ServerStreamingService, UnaryService};
 use tonic::{Request, Response, Status};
 use vicinal_api::{Sent, Untyped};
-use vicinal_gate::{Answer, Call, Rpc, Shape, Shapes};
+use vicinal_gate::{Answer, Call, Rpc, Shape, Shapes, look};
 use vicinal_service::{Answers, Boxed, Door, Handler, Service, offer_handlers};
 use vicinal_transport::status::status;
 use vicinal_types::Result;
@@ -73,6 +73,7 @@ impl Methods {
         let work = half(method).expect(HELD)(Arc::clone(&self.service), call, message);
         // gRPC prescribes this code for a message that cannot be decoded.
         let work = work.map_err(|error| Status::internal(error.to_string()))?;
+        look().map_err(|stopped| status(&stopped.into()))?;
         work.await.map_err(|error| status(&error))
     }
 

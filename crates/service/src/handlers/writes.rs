@@ -9,7 +9,7 @@ use crate::route::Name;
 use crate::{convert, slow_checks};
 use vicinal_api::v1;
 use vicinal_engine::{Collection, CollectionHandle, Copies, Missing, Write, WriteOutcome};
-use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_gate::{Call, CancelOnDrop, look};
 use vicinal_types::{Error, Phase, RequestId, Result};
 
 /// Where a write goes.
@@ -83,7 +83,9 @@ impl Service {
         if collection.row_rule().is_some() {
             request_id = request_id.map(|id| call.principal().own_request_id(id));
         }
+        look()?;
         let mut write = parse(collection)?;
+        look()?;
         let _room = match collection.spec.schema.embeddings().count() {
             0 => Vec::new(),
             // Boxed, so that other writes do not carry this state.

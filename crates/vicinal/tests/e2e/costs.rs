@@ -4,6 +4,7 @@ mod announced;
 mod grown_json;
 mod grown_protobuf;
 mod hunt;
+mod lateness;
 mod neighbour;
 mod patterns;
 mod strangers;
@@ -18,6 +19,9 @@ use tempfile::TempDir;
 
 /// What `ulimit -d` allows the server.
 const DATA_BYTES: u64 = 768 << 20;
+
+/// The timeout of a request that should not meet it.
+const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A server with little memory and the collection `c`.
 struct Small {
@@ -69,9 +73,7 @@ impl Small {
 
     /// The CPU time of the server so far.
     fn cpu_time(&self) -> Duration {
-        let stat = self.figures("stat");
-        let times = stat.rsplit(')').next().unwrap_or_default().split(' ').skip(12).take(2);
-        Duration::from_millis(10 * times.filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>())
+        cpu_time_of(self.server.id())
     }
 
     /// A figure of its memory, like `VmHWM:`. None if the server has ended.
@@ -92,6 +94,12 @@ impl Small {
     }
 }
 
+fn cpu_time_of(process: u32) -> Duration {
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+    let times = stat.rsplit(')').next().unwrap_or_default().split(' ').skip(12).take(2);
+    Duration::from_millis(10 * times.filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>())
+}
+
 /// The same command under `ulimit -d`.
 fn limited(command: &Command) -> Command {
     let mut shell = Command::new("sh");
@@ -106,10 +114,20 @@ fn limited(command: &Command) -> Command {
     shell
 }
 
-/// The status is 0 if the connection ends without an answer.
 fn send(address: SocketAddr, method: &str, path: &str, body: &[u8]) -> (u16, String) {
+    send_within(address, (method, path), body, PATIENCE)
+}
+
+/// The status is 0 if the connection ends without an answer.
+fn send_within(
+    address: SocketAddr,
+    (method, path): (&str, &str),
+    body: &[u8],
+    timeout: Duration,
+) -> (u16, String) {
     let head = format!(
-        "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nAccept: application/json, text/event-stream\r\nConnect-Timeout-Ms: 60000\r\nContent-Length: {}\r\n\r\n",
+        "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nAccept: application/json, text/event-stream\r\nConnect-Timeout-Ms: {}\r\nContent-Length: {}\r\n\r\n",
+        timeout.as_millis(),
         body.len()
     );
     let mut answer = Vec::new();

@@ -4,8 +4,9 @@
 //! `make test` takes a sample, and `make hunt` all of them.
 
 use super::grown_protobuf::{self, Grown};
+use super::lateness::Lateness;
 use super::neighbour::Neighbour;
-use super::{Small, grown_json};
+use super::{PATIENCE, Small, grown_json, send_within};
 use serde_json::Value;
 use std::io::Write as _;
 use std::time::Duration;
@@ -41,13 +42,14 @@ fn setting(name: &str, usual: usize) -> usize {
 fn hunt(
     mut small: Small,
     all: &[Grown],
-    send: impl Fn(&Small, &str, Vec<u8>) -> Result<(), String>,
+    send: impl Fn(&Small, &str, Vec<u8>, Duration) -> Result<(), String>,
 ) {
     let every = setting("VICINAL_HUNT_EVERY", SAMPLE_EVERY).max(1);
     let size = setting("VICINAL_HUNT_BYTES", USUAL_BYTES);
     let (mut findings, mut most) = (Vec::new(), (0, String::new()));
     // Its times are figures to read, and mean nothing beside other tests.
     let mut neighbour = std::env::var_os("VICINAL_HUNT_EVERY").map(|_| Neighbour::default());
+    let mut lateness = neighbour.as_ref().map(|_| Lateness::default());
     let say = |line: &str| writeln!(std::io::stderr(), "{line}").expect("somebody reads it");
     let first = setting("PROPTEST_RNG_SEED", 0) % every;
     let is_taken = |(at, of): &(usize, &Grown)| {
@@ -59,19 +61,23 @@ fn hunt(
         small.declare();
         let request = make(size);
         let len = u32::try_from(request.len()).expect("a message");
+        let title = format!("{path} {name}");
         let (outcome, bytes, time) = small.cost(|| match &mut neighbour {
-            Some(other) => {
-                other.beside(&small, &format!("{path} {name}"), || send(&small, path, request))
-            }
-            None => send(&small, path, request),
+            Some(other) => other.beside(&small, &title, || send(&small, path, request, PATIENCE)),
+            None => send(&small, path, request, PATIENCE),
         });
         let is_alive = small.send("GET", "/healthz", b"").0 == 200;
         let outcome = if is_alive { outcome } else { Err("and ended the server".into()) };
         if !is_alive {
             small = Small::start();
         }
+        if let Some(lateness) = lateness.as_mut().filter(|_| is_alive) {
+            let request = make(size);
+            lateness
+                .measure(&small, (&title, time), |within| _ = send(&small, path, request, within));
+        }
         let bytes_max = (BASE_BYTES + BYTES_PER_BYTE * u64::from(len)).min(CEILING_BYTES);
-        let line = format!("{path} {name}: {len} bytes took {bytes} bytes and {time:?}");
+        let line = format!("{title}: {len} bytes took {bytes} bytes and {time:?}");
         if bytes > bytes_max || time > BASE_TIME + TIME_PER_BYTE * len || outcome.is_err() {
             findings.push(format!("{line} {:.200}", outcome.err().unwrap_or_default()));
             findings.last().inspect(|finding| say(finding));
@@ -80,6 +86,7 @@ fn hunt(
     }
     say(&format!("one in {every} of {} requests; the most memory: {}", all.len(), most.1));
     neighbour.map(Neighbour::report).inspect(|report| say(report));
+    lateness.map(Lateness::report).inspect(|report| say(report));
     assert_eq!(findings, [""; 0]);
 }
 
@@ -88,13 +95,15 @@ fn hunt_grpc(descriptors: &[u8]) {
     assert!(all.len() > 500, "{} requests", all.len());
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    hunt(small, &all, |small, path, message| {
+    hunt(small, &all, |small, path, message, timeout| {
         runtime.block_on(async {
             let mut grpc = tonic::client::Grpc::new(small.server.channel())
                 .max_decoding_message_size(usize::MAX);
             grpc.ready().await.map_err(|error| error.to_string())?;
             let path = PathAndQuery::try_from(path).expect("a path");
-            match grpc.unary(Request::new(message), path, Undecoded).await {
+            let mut request = Request::new(message);
+            request.set_timeout(timeout);
+            match grpc.unary(request, path, Undecoded).await {
                 Err(status)
                     if status.code() == Code::Internal && !status.message().contains("decode") =>
                 {
@@ -108,9 +117,9 @@ fn hunt_grpc(descriptors: &[u8]) {
 
 fn hunt_http(small: Small, all: &[Grown]) {
     assert!(all.len() > 100, "{} requests", all.len());
-    hunt(small, all, |small, path, body| {
-        let (method, path) = path.split_once(' ').expect("a method and a path");
-        match small.send(method, path, &body) {
+    hunt(small, all, |small, path, body, timeout| {
+        let line = path.split_once(' ').expect("a method and a path");
+        match send_within(small.server.http_address(), line, &body, timeout) {
             (500, answer) => Err(answer),
             _ => Ok(()),
         }
