@@ -40,4 +40,4 @@ pub use vicinal_engine::{
     fork, give_up_damaged, machine_figures, measure_machine, memory_limit, verify,
 };
 pub use vicinal_observe::held_bytes;
-pub use vicinal_transport::new_cluster_secret;
+pub use vicinal_transport::{check_unheard, new_cluster_secret};

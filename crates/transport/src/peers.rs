@@ -23,6 +23,7 @@ pub use pass::Pass;
 pub use pass::new_cluster_secret;
 use trust::Roll;
 pub use trust::{Caller, Verdict};
+pub use whereabouts::check_unheard;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use bytes::Bytes;

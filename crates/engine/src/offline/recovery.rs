@@ -14,9 +14,10 @@ mod survey;
 pub use survey::{ReplicaSurvey, Survey};
 
 use crate::catalogue::{Keeper, Place, State};
+use crate::peers::format::from_json;
 use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
 use crate::start::outdated;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_storage::{
@@ -37,6 +38,8 @@ pub struct Recovery {
     pub lost_nodes: Vec<NodeId>,
     /// The catalogue, then the shards.
     pub groups: Vec<GroupRecovery>,
+    /// The peer addresses of all nodes, as the catalogue has them.
+    pub addresses: Vec<String>,
     surveys: Vec<Survey>,
     /// The catalogue that all survivors get.
     state: State,
@@ -90,6 +93,8 @@ impl Recovery {
         let survivors: Vec<_> = surveys.iter().map(Survey::node).collect();
         let mut lost_nodes: Vec<_> = state.roster.nodes.keys().copied().collect();
         lost_nodes.retain(|node| !survivors.contains(node));
+        let contacts = state.roster.nodes.values().map(|entry| &entry.applicant.contact);
+        let addresses = contacts.map(|contact| contact.peer_address.clone()).collect();
         let is_intact = catalogues[0].has_majority_among(&catalogues);
         let position = LogPosition {
             index: catalogues.iter().map(|of| of.index).max().unwrap_or(0) + 1,
@@ -120,7 +125,26 @@ impl Recovery {
             }
         }
         state.resume_declared_splits();
-        Ok(Self { survivors, lost_nodes, groups, surveys, state })
+        Ok(Self { survivors, lost_nodes, groups, addresses, surveys, state })
+    }
+
+    /// The id of the cluster, and the server's [secrets](crate::Engine::cluster_secrets).
+    pub fn credentials(&self) -> ([u8; 16], &str) {
+        (self.surveys[0].cluster, self.state.secrets_text())
+    }
+
+    /// Checks the [whereabouts](crate::Engine::whereabouts) that the node at an address has told.
+    ///
+    /// # Errors
+    /// `Invalid` if it is or hears a node that would be given up.
+    pub fn check_unheard(&self, address: &str, whereabouts: &[u8]) -> Result<()> {
+        let heard: BTreeMap<NodeId, String> = from_json(whereabouts)?;
+        let Some((node, at)) = heard.iter().find(|(node, _)| !self.survivors.contains(node)) else {
+            return Ok(());
+        };
+        Err(Error::invalid(format!(
+            "node {node} would be given up, and it runs at {at}, as the node at {address} says; stop it and name it as a survivor, or run `vicinal cluster fork` first if these directories are copies"
+        )))
     }
 
     /// Changes the data directory of one survivor. It is safe to repeat, and must be repeated if it

@@ -29,6 +29,10 @@ impl State {
         self.roster.version += 1;
     }
 
+    pub(crate) fn secrets_text(&self) -> &str {
+        &self.secrets.text
+    }
+
     /// Whether a group was made after these documents.
     pub(crate) fn is_later(&self, group: GroupId) -> bool {
         group.0 >= self.next_group

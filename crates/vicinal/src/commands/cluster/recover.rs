@@ -3,8 +3,9 @@
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use vicinal_server::{GroupRecovery, Recovery, Survey};
+use vicinal_server::{GroupRecovery, Recovery, Survey, check_unheard};
 use vicinal_storage::{Disk, FileDisk, read_file, replace_file};
+use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_types::{GroupId, NodeId};
@@ -63,6 +64,7 @@ pub(super) fn run(args: &RecoverArgs) -> Result<(), Failure> {
         print_plan(&recovery)?;
     }
     if args.accept_loss {
+        block_on(async { Ok(check_unheard(&recovery).await?) })?;
         args.data_dir.iter().try_for_each(|directory| recovery.apply(&disk, directory))?;
     }
     if args.json {

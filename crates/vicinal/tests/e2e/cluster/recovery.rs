@@ -34,7 +34,10 @@ fn survivors_go_on_by_their_surveys_and_then_one_alone() {
     load.advance(20);
     let rows = load.finish().len();
     assert!(!recover(&rig, 0, &[]).status.success(), "its server runs");
-    (0..3).for_each(|node| rig.kill(node));
+    [1, 2].into_iter().for_each(|node| rig.kill(node));
+    let refusal = one_line(&recover(&rig, 1, &["--accept-loss", "--json"]));
+    assert!(refusal.contains("would be given up, and it runs at"), "{refusal}");
+    rig.kill(0);
 
     let folder = tempfile::tempdir().expect("a folder");
     let files = ["a", "b"].map(|name| folder.path().join(name).display().to_string());

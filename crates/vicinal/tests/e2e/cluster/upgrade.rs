@@ -1,6 +1,6 @@
 //! A rolling upgrade under load, as `docs/upgrading.md` describes it.
 //!
-//! `OLD` names the program of the release before. Without it, today's stands in for both, and
+//! `OLD` names the program of an earlier release. Without it, today's stands in for both, and
 //! each node restarts once.
 
 use super::load::Load;
