@@ -2,10 +2,11 @@
 //! Nothing is changed.
 
 mod damage;
+mod splits;
 
 pub use damage::give_up_damaged;
 
-use crate::catalogue::{CatalogueCommand, FIRST_NODE, State, folder_of};
+use crate::catalogue::{CatalogueCommand, FIRST_NODE, Place, State, folder_of};
 use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
 use crate::start::release;
 use std::path::Path;
@@ -67,14 +68,10 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
                     schema: &entry.spec.schema,
                     log: log.as_ref(),
                 };
-                let fork = groups.join(vicinal_shard::fork_folder(place.group));
+                check_forks(&files, place, &groups, &mut findings)?;
                 match &entry.restored {
                     // The next start moves its fork into place, or writes that again.
-                    _ if place.birth.is_some() && !findings.has_manifest(&dir)? => {
-                        if findings.has_manifest(&fork)? {
-                            files.verify_staged(&fork, &mut findings)?;
-                        }
-                    }
+                    _ if place.birth.is_some() && !findings.has_manifest(&dir)? => {}
                     Some(restored)
                         if own.replica == ReplicaId::FIRST && !findings.has_manifest(&dir)? =>
                     {
@@ -94,6 +91,24 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
         findings.strays(&staging, |name| awaited.iter().any(|folder| folder == name))?;
     }
     Ok(Verification { files: findings.files, later_release })
+}
+
+/// Checks the fork that a shard has yet to take, and the one that it has written for an open split.
+fn check_forks(
+    files: &ShardFiles<'_>,
+    place: &Place,
+    groups: &Path,
+    findings: &mut Findings,
+) -> Result<()> {
+    let is_unborn = place.birth.is_some() && !findings.has_manifest(files.dir)?;
+    let children = is_unborn.then_some(place.group).into_iter();
+    for child in children.chain(place.splitting.map(|of| of.child)) {
+        let fork = groups.join(vicinal_shard::fork_folder(child));
+        if findings.has_manifest(&fork)? {
+            files.verify_staged(&fork, findings)?;
+        }
+    }
+    Ok(())
 }
 
 /// The log of a stopped node, and its catalogue with all entries of that log applied.

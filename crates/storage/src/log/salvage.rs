@@ -54,6 +54,8 @@ struct Salvaged {
     entries: BTreeMap<u64, (u64, Slot)>,
     /// Indexes that headers of damaged records name.
     named: BTreeSet<u64>,
+    /// Commands that take the place of entries, by index.
+    restored: BTreeMap<u64, Bytes>,
 }
 
 impl Salvage {
@@ -124,6 +126,11 @@ impl Salvage {
             (*group, indexes.filter(|index| !salvaged.entries.contains_key(index)).collect())
         });
         lost.filter(|(_, lost): &(_, Vec<u64>)| !lost.is_empty()).collect()
+    }
+
+    /// Puts a command that is known from elsewhere in the place of an entry that was lost.
+    pub fn restore(&mut self, group: GroupId, index: u64, command: Bytes) {
+        self.groups.entry(group).or_default().restored.insert(index, command);
     }
 
     /// Writes the salvaged entries as an undamaged log. Moves the old files to the directory
@@ -268,14 +275,13 @@ impl Salvaged {
         whole.membership.clone_from(&self.membership);
         let mut term = self.purged.term;
         for index in self.purged.index + 1..=self.last() {
-            let slot = match self.entries.get(&index) {
-                Some((of_entry, slot)) => {
-                    term = *of_entry;
-                    *slot
-                }
-                None => {
-                    let empty = LogEntry { index, term, kind: 0, data: Bytes::new() };
-                    log.push(group, Kind::Moved, &empty)?
+            let found = self.entries.get(&index);
+            term = found.map_or(term, |(of_entry, _)| *of_entry);
+            let slot = match (found, self.restored.get(&index)) {
+                (Some((_, slot)), None) => *slot,
+                (_, command) => {
+                    let data = command.cloned().unwrap_or_default();
+                    log.push(group, Kind::Moved, &LogEntry { index, term, kind: 0, data })?
                 }
             };
             whole.put(LogPosition { index, term }, slot);

@@ -1,12 +1,14 @@
 //! Gives up damaged data that has no undamaged copy.
 
 use super::read_catalogue;
+use super::splits::Sole;
 use crate::catalogue::{FIRST_NODE, State, folder_of};
 use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
+use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use vicinal_shard::{Findings, ShardFiles, applied, unlisted};
+use vicinal_shard::{Findings, ShardFiles, applied, has_manifest, unlisted};
 use vicinal_storage::{Disk, Identity, LogInspection, LogPosition, ManifestStore, Salvage};
 use vicinal_types::{Error, ErrorKind, GroupId, Result};
 
@@ -44,7 +46,6 @@ fn give_up_collections(
     tell: &mut dyn FnMut(String),
 ) -> Result<()> {
     let groups = directory.join(GROUPS_DIRECTORY);
-    let findings = || Findings { disk: Arc::clone(disk), files: Vec::new() };
     let (log, state) = read_catalogue(disk, directory)?;
     // A node that is alone needs no identity to be repaired.
     let node = if state.roster.is_empty() {
@@ -52,7 +53,7 @@ fn give_up_collections(
     } else {
         Identity::read(&**disk, directory)?.node_id
     };
-    let mut refused = Vec::new();
+    let (mut refused, mut commands) = (Vec::new(), Vec::new());
     for (id, entry) in state.collections() {
         for place in entry.places.iter() {
             let (group, Some(own)) = (place.group, place.copies.on(node)) else { continue };
@@ -67,18 +68,21 @@ fn give_up_collections(
                 ));
             }
             let dir = groups.join(folder_of(group, own.replica));
-            let (schema, log) = (&entry.spec.schema, Some(&log));
-            let files = ShardFiles { group, collection: id, dir: &dir, schema, log };
-            let mut found = findings();
+            let schema = &entry.spec.schema;
+            let files = ShardFiles { group, collection: id, dir: &dir, schema, log: Some(&log) };
             if place.copies.all.len() > 1 {
+                let mut found = Findings { disk: Arc::clone(disk), files: Vec::new() };
                 files.verify(&mut found)?;
                 refused.extend(found.files.iter().any(|of| of.problem.is_some()).then_some(whose));
-            } else if found.has_manifest(&dir)? {
-                let lost = files.give_up_damaged(disk, aside)?;
-                lost.into_iter().for_each(|line| tell(format!("{whose}: {line}")));
+                continue;
             }
+            let sole = Sole { disk, groups: &groups, node, log: &log, entry, place, files };
+            give_up_files(&sole, aside, &mut |line| tell(format!("{whose}: {line}")))?;
+            commands.extend(sole.lost_command()?.map(|(index, command)| (group, index, command)));
         }
     }
+    drop(log);
+    restore_commands(disk, directory, aside, commands)?;
     if refused.is_empty() {
         return Ok(());
     }
@@ -86,6 +90,29 @@ fn give_up_collections(
         "{} is damaged here and has replicas on other nodes, so nothing of it is given up; start the node, and the cluster replaces this replica",
         refused.join(" and ")
     )))
+}
+
+fn give_up_files(sole: &Sole<'_>, aside: &Path, tell: &mut dyn FnMut(String)) -> Result<()> {
+    sole.take_damaged_fork()?;
+    if has_manifest(&**sole.disk, sole.files.dir)? {
+        sole.files.give_up_damaged(sole.disk, aside)?.into_iter().for_each(&mut *tell);
+    }
+    sole.mend_open_fork(aside).map(|lost| lost.into_iter().for_each(tell))
+}
+
+/// Writes the log again, with these commands in the place of lost entries.
+fn restore_commands(
+    disk: &Arc<dyn Disk>,
+    directory: &Path,
+    aside: &Path,
+    commands: Vec<(GroupId, u64, Bytes)>,
+) -> Result<()> {
+    if commands.is_empty() {
+        return Ok(());
+    }
+    let mut salvage = Salvage::read(disk, &directory.join("log"), &BTreeMap::new())?;
+    commands.into_iter().for_each(|(group, index, command)| salvage.restore(group, index, command));
+    Ok(salvage.write(aside)?)
 }
 
 /// Reports the lost entries now, because a retry after an error would find an intact log.

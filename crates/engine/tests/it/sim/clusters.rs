@@ -8,6 +8,7 @@
 mod cases;
 mod clients;
 mod columns;
+mod damage;
 mod ending;
 mod errands;
 mod far;
