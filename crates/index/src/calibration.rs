@@ -373,7 +373,10 @@ fn queries<'a>(
             let nearest = truth(vectors, &queries, &[one], cancel)?.into_iter().flatten();
             let mirrored = rows.iter().zip(nearest).map(|(&row, nearest)| {
                 let other = nearest.first().map_or(row, |nearest| nearest.row);
-                Query { stored: Cow::Owned(mirrored(vectors, row, other)), own: None }
+                // The row is near such a query in its first dimensions too, unlike a true neighbour.
+                let is_left_out = matches!(index, Index::Truncated(_));
+                let own = is_left_out.then_some(Own { row, copies: &[], vertex: row });
+                Query { stored: Cow::Owned(mirrored(vectors, row, other)), own }
             });
             Ok(mirrored.collect())
         }

@@ -19,8 +19,17 @@ type Damage = fn(&mut Vec<u8>);
 
 /// Rows and queries whose dimensions are scaled by their place.
 fn data(element: ElementType, metric: Metric, scale: Scale) -> (Vectors, Vectors) {
+    data_with(QUERIES, element, metric, scale)
+}
+
+fn data_with(
+    queries: usize,
+    element: ElementType,
+    metric: Metric,
+    scale: Scale,
+) -> (Vectors, Vectors) {
     let mut random = Random(3);
-    let all = (0..(ROWS + QUERIES) * DIM).map(|at| random.normal() * scale(at % DIM));
+    let all = (0..(ROWS + queries) * DIM).map(|at| random.normal() * scale(at % DIM));
     let all: Vec<f32> = all.collect();
     let kind = VectorType::new(64, element, metric).expect("a right type");
     (store(kind, &all[..ROWS * DIM]), store(kind, &all[ROWS * DIM..]))
@@ -117,18 +126,28 @@ fn cosine_normalises_the_first_dimensions_anew() {
 
 #[test]
 fn curves_tell_the_recall_over_whole_vectors_whatever_the_first_dimensions_hold() {
+    const SAMPLE: usize = 500;
     let constant = |at| if at < FIRST as usize { 0.0 } else { 1.0 };
     let scales: [(&str, Scale); 3] =
         [("falling", falling), ("even", |_| 1.0), ("constant", constant)];
     for (name, scale) in scales {
-        let (rows, queries) = data(ElementType::F32, Metric::L2, scale);
+        let (rows, queries) = data_with(SAMPLE, ElementType::F32, Metric::L2, scale);
         for at in [0, 2, 4, 6, 7] {
             let params = kinds()[at];
             let index = build_as(params, &rows, 1);
-            let curve = recall_curve(&index, &rows, 1, 64);
+            let curve = recall_curve(&index, &rows, 1, SAMPLE);
             let (effort, told) = curve[4];
-            let found = mean_recall(&index, &rows, &queries, 10, effort as usize, None);
-            assert!(f64::from(told) < found + 0.1, "{name}, {params}: {told} told, {found} found");
+            let of_query = |at| {
+                let found = search(&index, &rows, queries.row(at), 10, effort as usize, None);
+                recall(&found.neighbors, &exact(&rows, queries.row(at), 10, None), None)
+            };
+            let (each, count) = (Vec::from_iter((0..queries.len()).map(of_query)), SAMPLE as f64);
+            let found = each.iter().sum::<f64>() / count;
+            let variance = each.iter().map(|one| (one - found).powi(2)).sum::<f64>() / count;
+            // Three standard errors of the difference between two samples.
+            let error = 3.0 * (2.0 * variance / count).sqrt();
+            let told_of = format!("{name}, {params}: {told} told, {found} ± {error} found");
+            assert!(f64::from(told) <= found + error && error < 0.04, "{told_of}");
             assert_eq!(told > 0.7, name == "falling", "{name}, {params}: {curve:?}");
         }
     }
