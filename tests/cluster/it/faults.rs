@@ -140,6 +140,7 @@ impl World<'_> {
         self.host(node).disk.power_off();
         self.end_process(node);
         self.host(node).disk.crash_leaving(survivors);
+        self.host_mut(node).has_failing_disk = false;
     }
 
     /// Ends all faults for good.
@@ -166,6 +167,7 @@ impl World<'_> {
             Fault::PowerLoss => self.cut_power(node),
             Fault::PowerLossOfAll => self.nodes().into_iter().for_each(|node| self.cut_power(node)),
             Fault::PowerLossAtCall | Fault::FailedSync => {
+                host.has_failing_disk = true;
                 match fault == Fault::FailedSync {
                     true => host.disk.fail_sync(calls),
                     false => host.disk.crash_at(calls),
@@ -180,6 +182,7 @@ impl World<'_> {
             Fault::SluggishSyncs => host.sluggish_disk_until = until,
             Fault::FullDisk => {
                 host.disk.set_capacity(Some(host.disk.used_bytes() + 20 * calls));
+                host.full_disk_until = host.full_disk_until.max(until);
                 self.agenda.after(lasts, Event::Room { node });
             }
             Fault::LostDisk => self.lose_disk(node),

@@ -47,6 +47,9 @@ pub(crate) struct Host {
     pub(crate) life: u64,
     /// It runs on a new disk under its old number, and nobody should listen to it.
     pub(crate) is_lost: bool,
+    /// Its disk was told to fail a call, and has not lost its power since.
+    pub(crate) has_failing_disk: bool,
+    pub(crate) full_disk_until: Micros,
     pub(crate) paused_until: Micros,
     pub(crate) slow_disk_until: Micros,
     pub(crate) sluggish_disk_until: Micros,
@@ -105,6 +108,8 @@ impl Host {
             process: None,
             life: 0,
             is_lost: false,
+            has_failing_disk: false,
+            full_disk_until: 0,
             paused_until: 0,
             slow_disk_until: 0,
             sluggish_disk_until: 0,

@@ -67,7 +67,7 @@ impl World<'_> {
         let (host, now) = (&mut self.hosts[place(node)], self.agenda.now);
         host.clock.set(now);
         if let Err(error) = host.start(self.settings, &self.network, &mut self.rng, self.trace) {
-            assert!(is_simulated(&error.to_string()), "node {node} does not start: {error}");
+            assert!(self.may_fail(node), "node {node} does not start: {error}");
             return self.cut_power(node);
         }
         self.trace.note(format_args!("{now} node {node} starts"));
@@ -271,6 +271,12 @@ impl World<'_> {
         has_staged
     }
 
+    /// Whether a node's disk may give an error now.
+    fn may_fail(&self, node: NodeId) -> bool {
+        let host = self.host(node);
+        host.has_failing_disk || self.agenda.now <= host.full_disk_until
+    }
+
     /// Whether the log or a group has stopped. Only a fault of the disk excuses that.
     fn has_failed(&self, node: NodeId) -> bool {
         let Process { node: running, replicas, .. } = self.host(node).process.as_ref().unwrap();
@@ -279,7 +285,7 @@ impl World<'_> {
             statuses.filter(|status| !status.is_removed).find_map(|status| status.stopped);
         let reason = running.failure().or(stopped);
         reason
-            .inspect(|reason| assert!(is_simulated(reason), "node {node} failed: {reason}"))
+            .inspect(|reason| assert!(self.may_fail(node), "node {node} failed: {reason}"))
             .is_some()
     }
 }
@@ -290,11 +296,6 @@ fn demotes(body: &Body, now: &Members) -> bool {
     let mut later = entries.iter().filter(|entry| entry.index > now.index);
     now.learners.iter().any(|learner| now.outgoing.contains(learner))
         && later.any(|entry| Members::from_bytes(&entry.data).is_some())
-}
-
-/// Whether an error is one that the simulated disk was told to give.
-fn is_simulated(reason: &str) -> bool {
-    reason.contains("simulated")
 }
 
 /// A seed is useless without the entries behind it.

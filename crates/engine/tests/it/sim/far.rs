@@ -3,6 +3,7 @@
 use super::draw::Draw;
 use super::events::EXPECTED;
 use super::run::Run;
+use super::warnings::Expected;
 use crate::crash::change::Change;
 use crate::crash::say;
 use crate::crash::step::Step;
@@ -33,6 +34,7 @@ impl Run<'_> {
             (2..4, _) => store.heal(),
             (4, _) => {
                 store.cache().flip_bits(self.draw.within(0..u64::MAX));
+                self.expected.insert(Expected::DamagedPiece);
                 self.happen("bits of L2 flipped");
             }
             (5..7, Some(name)) if !self.model.is_in_doubt() => {

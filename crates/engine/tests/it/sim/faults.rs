@@ -3,6 +3,7 @@
 use super::events::of_step;
 use super::model::Answer;
 use super::run::Run;
+use super::warnings::Expected;
 use crate::crash::step::{Step, Stop};
 use crate::crash::world::World;
 use std::sync::atomic::Ordering;
@@ -61,6 +62,7 @@ impl Run<'_> {
             ("pause", 0, 30),
         ]);
         self.happen(event);
+        self.expected.extend((pause_s > 0).then_some(Expected::SkippedSweep));
         self.scheduler.clock.wall_offset_micros.fetch_add(jump, Ordering::Relaxed);
         self.scheduler.clock.even.advance(Duration::from_secs(pause_s));
     }
@@ -121,7 +123,10 @@ impl Run<'_> {
         self.happen(of_step(&Step::Restart(stop)));
         stop.end(&self.disk, self.engine.take());
         if matches!(stop, Stop::Clean) {
+            self.is_stopping = true;
+            self.expected.insert(Expected::SkippedSweep);
             self.collect();
+            self.is_stopping = false;
             assert_eq!(self.model.awaited(), 0, "a clean stop answers every write");
             self.disk.kill();
         }
@@ -134,6 +139,10 @@ impl Run<'_> {
         self.driver.store.iter().for_each(|store| store.heal());
         // Work that was under way has complained about the lost disk.
         self.warnings.take();
+        self.expected.remove(&Expected::SkippedSweep);
+        if self.is_troubled || !matches!(stop, Stop::Clean) {
+            self.expected.insert(Expected::TornLog);
+        }
         self.is_troubled = false;
         self.trace.note(format_args!("the disk holds {:x}", self.disk.fingerprint()));
     }

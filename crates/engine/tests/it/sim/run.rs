@@ -4,7 +4,7 @@ use super::draw::{Draw, IDS, NAMES};
 use super::events::{happen, of_step, record};
 use super::model::{Answer, Fit, Model, Request};
 use super::reads::Reads;
-use super::warnings::Warnings;
+use super::warnings::{Expected, Warnings};
 use crate::blocking::Blocking as _;
 use crate::crash::change::Change;
 use crate::crash::check::is_sound;
@@ -14,6 +14,7 @@ use crate::crash::snapshots::Snapshots;
 use crate::crash::step::{Step, Stop};
 use crate::crash::world::World;
 use crate::fixture::range;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, TryRecvError};
@@ -44,6 +45,10 @@ pub(super) struct Run<'a> {
     /// The last failed disk call that was counted.
     pub(super) struck: Option<(DiskCall, PathBuf)>,
     pub(super) warnings: Warnings,
+    /// The warnings whose causes have happened.
+    pub(super) expected: BTreeSet<Expected>,
+    /// Whether the answers of a clean stop are being collected.
+    pub(super) is_stopping: bool,
     /// The requests and removals of the store when it was last checked.
     pub(super) store_seen: (u64, usize),
     snapshots: Snapshots,
@@ -73,6 +78,8 @@ impl<'a> Run<'a> {
             is_troubled: false,
             struck: None,
             warnings: Warnings::default(),
+            expected: [Expected::PoorIndex].into(),
+            is_stopping: false,
             store_seen: (0, 0),
             snapshots: Snapshots::default(),
             snapshot: Snapshot::Missing,
@@ -160,7 +167,8 @@ impl<'a> Run<'a> {
         let is_damage = error.kind() == ErrorKind::Corrupt && !is_unread;
         let is_grave = is_damage || error.kind() == ErrorKind::Internal;
         // A stop does not wait for an update that waits for the store, nor for the writes behind it.
-        let is_cut_off = self.draw.has_store && error.to_string().contains("node is stopping");
+        let is_cut_off =
+            self.draw.has_store && self.is_stopping && error.kind() == ErrorKind::Unavailable;
         let has_cause = self.is_troubled || is_cut_off || error.retry_hint().is_some();
         assert!(has_cause && !is_grave, "{:?} without a cause: {error}", error.kind());
     }
@@ -203,7 +211,7 @@ impl<'a> Run<'a> {
         record(&self.scheduler, self.trace);
         self.count_struck();
         self.check_store();
-        let logged = self.warnings.take();
+        let logged = self.warnings.take_unexpected(&self.expected);
         assert!(self.is_troubled || logged.is_empty(), "without a cause, it logs {logged:?}");
         for at in 0..self.model.open.len() {
             let Answer::Awaited(receiver) = &self.model.open[at].answer else { continue };
@@ -245,6 +253,9 @@ impl<'a> Run<'a> {
     fn try_call(&mut self, step: Step) -> bool {
         self.happen(of_step(&step));
         self.trace.note(format_args!("{step:?}"));
+        if matches!(step, Step::DropColumn(..)) {
+            self.expected.insert(Expected::MergeGivesWay);
+        }
         let outcome = step.run(&self.driver, &self.engine(), &mut self.snapshots);
         let changes_model = step.is_needed() && !matches!(step, Step::Keep(_));
         match &outcome {

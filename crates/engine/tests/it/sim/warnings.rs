@@ -3,22 +3,40 @@
 //! A job that fails or panics is only logged and tried again. No answer would show it.
 
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
 use tracing::field::Field;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Dispatch, Event, Level, Metadata, Subscriber};
 
-/// Words of the messages that a healthy node may log: about the end of the log after a crash, a
-/// graph of very few rows, and a merge that gives way to a write. Damage to L2 and a skipped sweep
-/// excuse no failure, so they count as harmless too.
-const HARMLESS: [&str; 5] = [
-    "torn",
-    "reaches recall",
-    "while segments were merged",
-    "from L2 fails its checksum",
-    "sweep of the store is skipped",
-];
+/// A warning that a healthy node logs after a certain event. Its words only tell it from others: the
+/// caller must know that the event has happened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Expected {
+    /// After a crash.
+    TornLog,
+    /// Over segments of very few rows.
+    PoorIndex,
+    /// After the drop of a column.
+    MergeGivesWay,
+    /// After bits of L2 were flipped.
+    DamagedPiece,
+    /// After a pause, or while the node stops.
+    SkippedSweep,
+}
+
+impl Expected {
+    fn words(self) -> &'static str {
+        match self {
+            Self::TornLog => "torn",
+            Self::PoorIndex => "reaches recall",
+            Self::MergeGivesWay => "while segments were merged",
+            Self::DamagedPiece => "from L2 fails its checksum",
+            Self::SkippedSweep => "sweep of the store is skipped",
+        }
+    }
+}
 
 /// Clones share their messages.
 #[derive(Clone)]
@@ -35,14 +53,20 @@ impl Default for Warnings {
 }
 
 impl Warnings {
-    /// Takes the messages that need a fault as their cause.
+    /// Takes all messages.
     ///
     /// # Panics
     /// If one tells of a panic, which no fault excuses.
     pub(crate) fn take(&self) -> Vec<String> {
-        let mut all = std::mem::take(&mut *self.0.lock());
+        let all = std::mem::take(&mut *self.0.lock());
         assert!(!all.iter().any(|text| text.contains("panic")), "the engine logs {all:?}");
-        all.retain(|text| !HARMLESS.iter().any(|words| text.contains(words)));
+        all
+    }
+
+    /// Takes the messages that need a fault as their cause.
+    pub(crate) fn take_unexpected(&self, expected: &BTreeSet<Expected>) -> Vec<String> {
+        let mut all = self.take();
+        all.retain(|text| !expected.iter().any(|of| text.contains(of.words())));
         all
     }
 }

@@ -51,6 +51,8 @@ pub(super) struct Clients {
     pub(super) open: Vec<usize>,
     /// The voters of each shard, as of its creation or the last write that most of them had.
     pub(super) voters: BTreeMap<ShardId, u32>,
+    /// The writes from this place on began when every node knew of `sync_strict`.
+    pub(super) first_strict: usize,
     sender: Sender<Answer>,
     answers: Receiver<Answer>,
 }
@@ -91,7 +93,8 @@ impl Default for Clients {
     fn default() -> Self {
         let (sender, answers) = mpsc::channel();
         let (requests, open, admitting) = (Vec::new(), Vec::new(), BTreeSet::new());
-        Self { rights: 0, admitting, requests, open, voters: BTreeMap::new(), sender, answers }
+        let voters = BTreeMap::new();
+        Self { rights: 0, admitting, requests, open, voters, first_strict: 0, sender, answers }
     }
 }
 
@@ -107,6 +110,11 @@ impl Clients {
 impl World {
     pub(super) fn tick_clients(&mut self) {
         self.watch_splits();
+        if !self.is_strict_everywhere() {
+            self.clients.first_strict = usize::MAX;
+        } else if self.clients.first_strict == usize::MAX {
+            self.clients.first_strict = self.clients.requests.len();
+        }
         while let Ok(answer) = self.clients.answers.try_recv() {
             match answer {
                 Answer::Write(at, Ok(outcome)) => self.acknowledge(at, outcome),
@@ -126,7 +134,7 @@ impl World {
             }
         }
         if self.now < self.calm_at && !self.history.slots.is_empty() {
-            if self.clients.open.len() < OPEN_MAX && self.draw.one_in(4) {
+            if self.clients.open.len() < OPEN_MAX && self.draw.one_in(self.write_one_in) {
                 self.draw_write();
             }
             if self.draw.one_in(8)
@@ -172,11 +180,13 @@ impl World {
         let index = at_once(fresh).ok()?[0].1;
         let slots = part.routes().ok()?.iter().find(|route| route.shard == shard)?.slots;
         let count = at_once(|done| part.count(&Count::default(), Cancel::never(), done));
+        let may_split = self.spec.shards.max(part.spec.shards) as usize > self.settled_shards;
         let (batches, count) = match get_all(&part, range(0..IDS)).and_then(|all| Ok((all, count?)))
         {
             Ok(both) => both,
             Err(_) if self.hosts[&node].is_troubled => return None,
-            Err(error) if error.message().contains("is ending a split") => return None,
+            // The replica and its catalogue take the last step of a split one after the other.
+            Err(error) if may_split && error.retry_hint().is_some() => return None,
             Err(error) if self.store.as_ref().is_some_and(|it| it.excuses(&error, self.now)) => {
                 return None;
             }
@@ -278,15 +288,14 @@ impl World {
         request.next_attempt = Some(next);
         let has_lost_column = matches!(&request.change, Change::UpdateWhere(_, name, _)
             if !self.columns.live.contains_key(name));
-        let is_for_clocks = self.spec.ttl.is_some() && error.to_string().contains("clock");
-        if !has_lost_column && !is_for_clocks {
+        if !has_lost_column {
             check_cause(error);
         }
     }
 
     fn acknowledge(&mut self, at: usize, outcome: WriteOutcome) {
         self.note(format_args!("write {at} is done: {outcome:?}"));
-        self.check_copies(&outcome);
+        self.check_copies(&outcome, at >= self.clients.first_strict);
         let request = &mut self.clients.requests[at];
         if outcome.copies.is_some_and(|copies| copies.is_pending) {
             request.early.extend(outcome.positions);

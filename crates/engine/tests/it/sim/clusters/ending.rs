@@ -51,7 +51,9 @@ impl Run {
         drop(world);
         self.wait_for_requests();
         self.wait("the cluster is whole", World::is_whole);
-        self.0.lock().check_voters();
+        let mut world = self.0.lock();
+        world.check_voters();
+        world.settled_shards = world.spec.shards as usize;
     }
 
     /// Seals the rest, so that the digests cover every row and its version. Some shards are

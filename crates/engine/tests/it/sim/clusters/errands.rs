@@ -343,6 +343,7 @@ impl World {
                 self.collection_id = Some(id);
                 self.history.slots = (0..IDS).map(|id| slot_of(id, &self.spec.schema)).collect();
                 self.history.learn(&routes);
+                self.settled_shards = routes.len();
                 // A reader may have come already.
                 let founders = |of: &ShardRoute| {
                     (u32::try_from(of.nodes.len() + of.away.len()).expect("few") - 1) | 1

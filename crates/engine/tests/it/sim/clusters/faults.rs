@@ -5,6 +5,7 @@ use super::network::{Millis, Weather};
 use super::run::Setting;
 use super::world::World;
 use crate::crash::step::Stop;
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use vicinal_types::NodeId;
 
@@ -143,8 +144,7 @@ impl World {
                 let turned = ways
                     .into_iter()
                     .map(|(from, to)| if is_inward { (to, from) } else { (from, to) });
-                self.network.lock().weather.narrow = turned.collect();
-                self.partition_until = until;
+                self.cut_ways(turned.collect(), true, until);
                 "large packets are lost"
             }
             10..18 => self.hinder(node, kind - 10, until),
@@ -186,8 +186,19 @@ impl World {
             1..3 if !others.is_empty() => ("link cut", both_ways(&self.draw.pick(&others)).into()),
             _ => ("cut off", others.iter().flat_map(both_ways).collect()),
         };
-        self.network.lock().weather.partition = cut;
-        self.partition_until = until;
+        self.cut_ways(cut, false, until);
         event
+    }
+
+    /// Loses the packets from some senders to their receivers: all, or only the large ones.
+    pub(super) fn cut_ways(
+        &mut self,
+        ways: BTreeSet<(NodeId, NodeId)>,
+        is_narrow: bool,
+        until: Millis,
+    ) {
+        self.partition_until = until;
+        let weather = &mut self.network.lock().weather;
+        *if is_narrow { &mut weather.narrow } else { &mut weather.partition } = ways;
     }
 }

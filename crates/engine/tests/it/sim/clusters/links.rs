@@ -108,3 +108,31 @@ fn a_leader_whose_large_packets_are_lost_gives_way() {
         run.heal_links();
     }
 }
+
+/// Node 1 leads the catalogue too. Each case names the nodes that still reach a majority.
+#[test]
+fn writes_go_on_under_every_other_kind_of_cut() {
+    for [it, second, third] in [[1, 2, 3], [3, 1, 2]] {
+        let (outward, inward) = (vec![(it, second), (it, third)], vec![(second, it), (third, it)]);
+        let (others, all) = (&[second, third][..], &[it, second, third][..]);
+        for (is_narrow, ways, writers) in [
+            (false, vec![(it, second)], all),
+            (false, vec![(second, it)], all),
+            (false, outward.clone(), others),
+            (false, inward.clone(), others),
+            (false, [outward, inward.clone()].concat(), others),
+            (true, vec![(it, second)], all),
+            (true, inward, others),
+        ] {
+            let run = Run::of_three(None);
+            println!("cut: {ways:?}, narrow: {is_narrow}");
+            let mut world = run.0.lock();
+            let (since, ways) =
+                (world.now, ways.iter().map(|(from, to)| (NodeId(*from), NodeId(*to))));
+            world.cut_ways(ways.collect(), is_narrow, Millis::MAX);
+            drop(world);
+            writers.iter().for_each(|node| run.write_through(*node, since));
+            run.heal_links();
+        }
+    }
+}

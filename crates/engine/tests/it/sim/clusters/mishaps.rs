@@ -74,7 +74,9 @@ impl Mishap {
 
 impl Run {
     pub(super) fn suffer(&self, mishap: Mishap) {
-        self.allow_missing_voters();
+        if mishap.costs_a_node() {
+            self.allow_missing_voters();
+        }
         let mut world = self.0.lock();
         (world.calm_at, world.is_lull) = (Millis::MAX, true);
         let node = world.victim();

@@ -1,5 +1,6 @@
 //! Two actions of the operator at once. The second begins at a drawn tick of the first, also while
 //! a call of the first waits. Rows are written meanwhile, and in the end every replica must have each once.
+//! In every second run the network is partly broken for a while.
 
 mod actions;
 
@@ -18,7 +19,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::sync::Arc;
 use vicinal_cluster_tests::{Trace, sweep};
-use vicinal_engine::{CollectionHandle, Engine, Write};
+use vicinal_engine::{CollectionHandle, Engine, Write, WriteOutcome};
 use vicinal_types::{Cancel, CollectionId, Ids, Metric, NodeId, ShardId, SlotRange, Tier};
 
 /// The rows from before the actions. Later ones have the next ids.
@@ -39,6 +40,7 @@ struct Pair {
     run: Run,
     actions: [Action; 2],
     collection: CollectionId,
+    has_cut: bool,
     snapshot: Kept,
     state: Arc<Mutex<State>>,
 }
@@ -48,11 +50,15 @@ struct State {
     /// When each action is tried next. None while it runs, and when it is over.
     due: [Option<Millis>; 2],
     is_done: [bool; 2],
+    /// When the network breaks, until it has.
+    cut_at: Option<Millis>,
     next_write: Millis,
     sent: i64,
     acknowledged: BTreeSet<i64>,
-    /// The slots of the shards that were given up or emptied.
+    /// The slots of the shards that a recovery has emptied.
     lost: Vec<SlotRange>,
+    /// The shards that a give-up was asked for. Its outcome may have stayed unknown.
+    doomed: Vec<(ShardId, SlotRange)>,
     restored: Option<CollectionId>,
     /// The nodes that a recovery goes on with, once the power has failed.
     survivors: Vec<NodeId>,
@@ -88,8 +94,9 @@ impl Pair {
             .values_mut()
             .flat_map(|host| &mut host.paces)
             .for_each(|(_, pace)| *pace = draw.pick(&[1, 1, 5]));
+        let (has_cut, state) = (draw.one_in(2), Arc::new(Mutex::new(state)));
         drop(world);
-        Arc::new(Self { run, actions, collection, snapshot, state: Arc::new(Mutex::new(state)) })
+        Arc::new(Self { run, actions, collection, has_cut, snapshot, state })
     }
 
     fn play(self: &Arc<Self>) {
@@ -98,9 +105,12 @@ impl Pair {
         let mut world = self.run.0.lock();
         let (began, ticks) = (world.now, world.draw.pick(&[4, 16, 64]));
         self.state.lock().due = [Some(began), Some(began + 20 * world.draw.within(0..ticks))];
+        self.state.lock().cut_at = self.has_cut.then(|| began + 20 * world.draw.within(0..ticks));
         world.meanwhile = Some(Arc::new(move || this.upgrade().map_or((), |it| it.go_on(true))));
         drop(world);
-        let is_over = |state: &State| state.is_done == [true; 2] && state.survivors.is_empty();
+        let is_over = |state: &State| {
+            state.is_done == [true; 2] && state.survivors.is_empty() && state.cut_at.is_none()
+        };
         while !is_over(&self.state.lock()) {
             self.go_on(false);
             let mut world = self.run.0.lock();
@@ -126,6 +136,9 @@ impl Pair {
     /// Writes a row, and tries the actions that are due. Within a wait, only the second begins.
     fn go_on(&self, is_nested: bool) {
         let now = self.run.0.lock().now;
+        if self.state.lock().cut_at.take_if(|at| now >= *at).is_some() {
+            self.run.0.lock().cut_somehow();
+        }
         self.write(now);
         if !is_nested {
             self.end_recovery();
@@ -156,8 +169,13 @@ impl Pair {
             return;
         };
         let state = Arc::clone(&self.state);
-        let done =
-            move |outcome: Result<_, _>| state.lock().acknowledged.extend(outcome.ok().map(|_| id));
+        let has_cut = self.has_cut;
+        // An early answer may be lost with its leader.
+        let is_kept =
+            move |of: &WriteOutcome| !(has_cut && of.copies.is_some_and(|it| it.is_pending));
+        let done = move |outcome: Result<_, _>| {
+            state.lock().acknowledged.extend(outcome.ok().filter(is_kept).map(|_| id));
+        };
         collection.write(Write::Insert(rows(&[id], 0)), None, Box::new(done));
     }
 
@@ -165,7 +183,10 @@ impl Pair {
         let members = self.run.0.lock().members();
         let engine = self.run.engine(members[0].0);
         let state = self.state.lock();
-        let (sent, restored, lost) = (state.sent, state.restored, state.lost.clone());
+        let (sent, restored, mut lost) = (state.sent, state.restored, state.lost.clone());
+        let shards = engine.cluster_status().shards;
+        let gone = state.doomed.iter().filter(|of| shards.iter().all(|it| it.shard != of.0));
+        lost.extend(gone.map(|(_, slots)| *slots));
         let may_forget = self.actions.contains(&Action::Recover);
         let later = state.acknowledged.iter().copied().filter(|_| !may_forget);
         let mut due = BTreeSet::from_iter((0..ROWS).chain(later));
@@ -226,6 +247,17 @@ impl Pair {
 }
 
 impl World {
+    fn cut_somehow(&mut self) {
+        let (node, until) = (self.victim(), self.now + self.draw.pick(&[300, 1_500, 6_000]));
+        let event = if self.draw.one_in(4) {
+            self.cut_ways(self.hosts.keys().map(|to| (node, *to)).collect(), true, until);
+            "large packets are lost"
+        } else {
+            self.part(node, until)
+        };
+        self.happen(event, node);
+    }
+
     /// Whether every member calls the cluster whole, and has all shards at the same positions.
     fn is_at_rest(&self) -> bool {
         let of_node = |node: &NodeId| {
@@ -241,6 +273,7 @@ impl World {
             )
         };
         self.now.is_multiple_of(500)
+            && self.now >= self.partition_until
             && self.members().iter().all(|node| of_node(node) == Some(true))
     }
 }
@@ -253,7 +286,8 @@ fn find(engine: &Engine, id: CollectionId) -> Option<CollectionHandle> {
 #[test]
 fn pairs_of_seeds_find_nothing() {
     let counts = Mutex::new([0_u32; PAIRS]);
-    sweep("pair of actions", 40, &[], |seed, trace: &mut Trace| {
+    let events = ["link cut", "cut off", "cut off one way", "large packets are lost"];
+    sweep("pair of actions", 40, &events, |seed, trace: &mut Trace| {
         let at = usize::try_from(seed * STRIDE % PAIRS as u64).expect("few");
         let pair = Pair::new(seed, [ACTIONS[at / ACTIONS.len()], ACTIONS[at % ACTIONS.len()]]);
         pair.play();

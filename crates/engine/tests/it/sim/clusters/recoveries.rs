@@ -1,4 +1,4 @@
-//! Recoveries at every step of two rounds of splits.
+//! Recoveries and forks of a cluster at every step of two rounds of splits.
 
 use super::run::{Run, Setting};
 use super::splits::ROWS;
@@ -8,7 +8,7 @@ use crate::sim::draw::Draw;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::Arc;
-use vicinal_engine::{Fate, JobKind, Recovery, Survey};
+use vicinal_engine::{Fate, JobKind, Recovery, Survey, fork};
 use vicinal_storage::{Disk, SimDisk};
 use vicinal_types::NodeId;
 
@@ -103,14 +103,17 @@ fn check(survivors: &[Survivor], call: u64, case: &str) {
         survivors[0].catalogue = None;
         recovery = plan(&survivors);
     }
+    survivors.iter().try_for_each(|of| apply(&recovery, of)).expect(case);
+    check_start(&survivors, case);
+}
+
+/// Starts some nodes, which must end their splits and have every row once.
+fn check_start(survivors: &[Survivor], case: &str) {
     let run = Run::with(Draw::new(1), Setting::Calm);
     let mut world = run.0.lock();
     world.hosts.clear();
     world.calm_at = u64::MAX;
-    for of in &survivors {
-        apply(&recovery, of).unwrap_or_else(|error| panic!("{case}: {error}"));
-        world.add_host(of.node, of.node.0, of.disk.clone());
-    }
+    survivors.iter().for_each(|of| world.add_host(of.node, of.node.0, of.disk.clone()));
     world.tick();
     drop(world);
     run.hurry();
@@ -168,5 +171,15 @@ fn a_survivor_whose_catalogue_lacks_the_splits_keeps_every_row() {
                 steps[at][1].disk.paths().iter().any(|path| path.starts_with("data/groups/2.3"));
             Vec::from_iter((!has_child).then(|| vec![steps[at][1].with_catalogue_of(&steps[0][1])]))
         });
+    }
+}
+
+#[test]
+fn a_fork_of_a_majority_keeps_every_row_at_any_step_of_the_splits() {
+    for (step, copies) in steps(Lag::None).iter().enumerate() {
+        for of in copies {
+            fork(&of.disk, Path::new("data"), "test").expect("a stopped node");
+        }
+        check_start(copies, &format!("step {step}"));
     }
 }

@@ -5,7 +5,7 @@ use super::run::{Run, Setting};
 use super::world::World;
 use crate::crash::change::Change;
 use crate::crash::say;
-use crate::fixture::range;
+use crate::fixture::{NAME, range};
 use crate::sim::draw::IDS;
 use vicinal_cluster_tests::{Trace, find_planted};
 use vicinal_engine::WriteOutcome;
@@ -16,7 +16,7 @@ use vicinal_types::{NodeId, Replication, Scaling};
 pub(super) const EVENTS: &[&str] = &[
     "declare shards and replication", "split", "split with a shard key", "fault in a split",
     "write answered before and after a split", "write on all voters", "write acknowledged early",
-    "early write lost",
+    "early write lost", "strict write",
 ];
 
 /// More shards would only make runs longer.
@@ -69,8 +69,20 @@ impl World {
         }
     }
 
-    pub(super) fn check_copies(&mut self, outcome: &WriteOutcome) {
+    /// Whether every node that runs has the collection with `sync_strict`.
+    pub(super) fn is_strict_everywhere(&self) -> bool {
+        let is_strict = |of: Scaling| of.sync_strict && of.replication == Replication::Sync;
+        let mut engines = self.hosts.values().filter_map(|host| host.engine.as_ref());
+        is_strict(self.spec.scaling)
+            && engines.all(|it| it.collection("", NAME).is_ok_and(|it| is_strict(it.spec.scaling)))
+    }
+
+    pub(super) fn check_copies(&mut self, outcome: &WriteOutcome, is_strict: bool) {
         let Some(copies) = outcome.copies else { return };
+        if is_strict {
+            assert!(copies.synced == copies.voters && !copies.is_pending, "strict: {outcome:?}");
+            self.trace.count("strict write");
+        }
         // A write right behind a change of voters may be committed by the earlier ones.
         // A child begins with the voters of its parent.
         let known = &mut self.clients.voters;
@@ -90,7 +102,7 @@ impl World {
 }
 
 impl Run {
-    /// Ends `sync_strict`, which rightly stops all writes while a voter is away.
+    /// Ends `sync_strict`, which rightly stops all writes while a voter is of no use.
     pub(super) fn allow_missing_voters(&self) {
         let world = self.0.lock();
         let scaling = Scaling { sync_strict: false, ..world.spec.scaling };

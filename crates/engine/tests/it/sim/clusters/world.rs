@@ -59,6 +59,10 @@ pub(super) struct World {
     /// Faults strike and clients begin requests until then.
     pub(super) calm_at: Millis,
     pub(super) partition_until: Millis,
+    /// The shards of the clients' collection when no split was under way for the last time.
+    pub(super) settled_shards: usize,
+    /// A write begins in one of so many ticks.
+    pub(super) write_one_in: u64,
     pub(super) clients: Clients,
     pub(super) columns: Columns,
     pub(super) history: History,
@@ -111,6 +115,8 @@ impl World {
             is_lull: false,
             calm_at: 0,
             partition_until: 0,
+            settled_shards: 0,
+            write_one_in: 4,
             clients: Clients::default(),
             columns: Columns::default(),
             history: History::default(),

@@ -3,6 +3,7 @@
 use super::commands::Declared;
 use super::group::{Group, Node};
 use crate::fixture::rows;
+use crate::sim::warnings::Expected;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 use std::collections::BTreeMap;
@@ -81,7 +82,9 @@ fn replicas_have_equal_segments_through_restarts_elections_and_seeds() {
         }
         group.compact(random.random_range(0..3));
         assert_equal_layouts(&group);
-        let mut warnings = group.warnings.take();
+        // Its segments are tiny, and it drops columns.
+        let expected = [Expected::PoorIndex, Expected::MergeGivesWay].into();
+        let mut warnings = group.warnings.take_unexpected(&expected);
         warnings.retain(|text| !text.contains("not reached"));
         assert_eq!(warnings, [""; 0], "seed {seed}");
         segments += digests.len();

@@ -6,7 +6,7 @@ use crate::sim::clusters::faults::HOUR_MICROS;
 use crate::sim::clusters::network::{Address, Millis};
 use crate::sim::clusters::run::Run;
 use crate::sim::clusters::world::World;
-use vicinal_types::NodeId;
+use vicinal_types::{NodeId, Replication};
 
 /// The time in which a node that should not lead has given its shards away.
 const HAND_OVER_MAX: Millis = 8_000;
@@ -22,15 +22,19 @@ impl Run {
             world.end_process(node, stop, down);
             world.host(node).address = address;
         }
+        // Open writes hold the clients back, except when they are answered early. They then write at half the pace.
+        let usual = world.write_one_in;
+        world.write_one_in *=
+            if world.spec.scaling.replication == Replication::Async { 2 } else { 1 };
         drop(world);
-        // A node may need a seed of every shard before it is ready. The end of the run checks that.
-        self.wait("the nodes find each other", |world| {
+        self.wait("the nodes find each other, and are ready while writes go on", |world| {
             let knows_all = |node| {
-                let nodes = world.status(node).map(|it| it.nodes);
-                nodes.is_some_and(|all| all.iter().all(|it| world.is_at(it.node, &it.contact)))
+                let mut nodes = world.status(node).into_iter().flat_map(|it| it.nodes);
+                world.is_ready(node) && nodes.all(|it| world.is_at(it.node, &it.contact))
             };
             world.now.is_multiple_of(200) && world.members().into_iter().all(knows_all)
         });
+        self.0.lock().write_one_in = usual;
         self.expect_progress(|_| ());
     }
 

@@ -121,6 +121,7 @@ impl Pair {
     }
 
     fn drain(&self, engine: &Engine) -> Result<()> {
+        engine.catch_up()?;
         let usable = self.usable(engine);
         if usable.len() <= 3 {
             return Ok(());
@@ -149,8 +150,8 @@ impl Pair {
         }
         let shards = engine.cluster_status().shards.split_off(1);
         if let Some(shard) = shards.iter().find(|of| !of.has_majority) {
-            let (given_up, _) = engine.give_up_shard(shard.shard)?;
-            self.state.lock().lost.push(given_up.slots);
+            self.state.lock().doomed.push((shard.shard, shard.slots));
+            engine.give_up_shard(shard.shard)?;
             return Err(not_yet("there may be more"));
         }
         engine.remove_node(lost, false)
