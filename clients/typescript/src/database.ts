@@ -185,11 +185,14 @@ export class Database {
     await this.call("Collections/DropAlias", { alias }, options);
   }
 
-  /** Takes a snapshot of some collections, or of all. */
+  /** Takes a snapshot of some collections, of all in this database, or of `allDatabases`. */
   createSnapshot(
-    options: SnapshotOptions & Optional<{ collections: readonly string[]; label: string }> = {},
+    options: SnapshotOptions &
+      Optional<{ collections: readonly string[]; label: string; allDatabases: boolean }> = {},
   ): Promise<Snapshot> {
-    return this.#job("Snapshots/CreateSnapshot", options, (it) => it.snapshot);
+    const { allDatabases, ...rest } = options;
+    const all = { ...rest, database: allDatabases ? "*" : this.#channel.database };
+    return this.#job("Snapshots/CreateSnapshot", all, (it) => it.snapshot);
   }
 
   /** Lists the snapshots of a store, oldest first. */

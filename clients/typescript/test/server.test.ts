@@ -315,6 +315,18 @@ test("an added column gives its default to the rows that exist", async () => {
   assert.deepEqual((await twin.get(1)).rows, [row]);
 });
 
+test("a snapshot has one database, or all", async () => {
+  const [{ db }, other] = [await shop(), await shop()];
+  const databases = async (allDatabases: boolean) => {
+    const { id = "", collections } = await db.createSnapshot({ allDatabases });
+    await db.deleteSnapshot(id);
+    return new Set(collections.map((it) => it.database)).size;
+  };
+  assert.equal(await other.db.collection("items").count(), 10);
+  assert.equal(await databases(false), 1);
+  assert.ok((await databases(true)) > 1);
+});
+
 test("a snapshot is taken, verified, restored and deleted", async () => {
   const { db } = await shop();
   const { id = "" } = await db.createSnapshot({ collections: ["items"], label: "first" });
