@@ -83,7 +83,7 @@ release-check: build-all ## Runs the demo and the end-to-end tests on the shippe
 	cargo test --workspace --profile dist --locked --no-fail-fast --test e2e
 
 upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes back, upgrades again
-	@[ -x '$(OLD)' ] || { echo 'name the program of the release before: make upgrade-check OLD=PROGRAM' >&2; exit 2; }
+	@[ -x '$(OLD)' ] || { echo 'name the program of an earlier release: make upgrade-check OLD=PROGRAM' >&2; exit 2; }
 	OLD='$(abspath $(OLD))' $(TESTS) --workspace --test e2e -- --nocapture rolling_upgrade
 
 crash: deps ## Crashes and fails at every disk call, prints the counts, looks for bugs planted on purpose
