@@ -71,6 +71,8 @@ impl CollectionHandle {
                     let text = format!("no replica gives shard {shard} of `{name}`: {error}");
                     return Err(Error::new(error.kind(), text));
                 }
+                // A failure may have taken seconds, and so may that of every further shard.
+                break;
             }
             if all.iter().all(|pinning| pinning.pinned.is_some()) {
                 // The declaration must know every column that the other nodes' files have.

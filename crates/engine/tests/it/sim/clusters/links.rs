@@ -2,9 +2,9 @@
 
 use super::network::Millis;
 use super::run::Run;
-use crate::fixture::{insert, range};
+use crate::fixture::{NAME, insert, range};
 use vicinal_engine::LinkFault;
-use vicinal_types::NodeId;
+use vicinal_types::{Cancel, NodeId};
 
 /// Writes go on within this time.
 const OUTAGE_MAX: Millis = 5_000;
@@ -135,4 +135,20 @@ fn writes_go_on_under_every_other_kind_of_cut() {
             run.heal_links();
         }
     }
+}
+
+#[test]
+fn a_snapshot_without_a_majority_fails_as_soon_for_many_shards_as_for_one() {
+    let waited = |shards| {
+        let run = Run::joined_first(|spec| spec.shards = shards);
+        let collection = run.engine(1).collection("", NAME).expect("it is there");
+        run.0.lock().partition_until = Millis::MAX;
+        [2, 3].into_iter().for_each(|other| run.cut(1, other));
+        run.pass(4_000);
+        let since = run.0.lock().now;
+        assert!(collection.pin(&Cancel::never()).is_err());
+        run.0.lock().now - since
+    };
+    let (one, many) = (waited(1), waited(3));
+    assert!(many <= one + OUTAGE_MAX, "{one} and {many} ms");
 }

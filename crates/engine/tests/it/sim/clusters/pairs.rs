@@ -123,9 +123,10 @@ impl Pair {
             world.tick();
         }
         self.run.0.lock().meanwhile = None;
-        // These leave two nodes, and a group that has kept two of its three voters waits for a third.
-        let has = |action| self.actions.contains(&action);
-        if has(Action::Recover) || (has(Action::Drain) && has(Action::GiveUp)) {
+        // A group that has kept two of its three voters waits for a third node that is not draining.
+        let has = |action| usize::from(self.actions.contains(&action));
+        let lost = (2 * has(Action::Recover)).max(has(Action::GiveUp));
+        for _ in 1..lost + has(Action::Drain) {
             let address = self.run.0.lock().new_address();
             self.run.carry_out([Errand::Join(address)]);
         }
