@@ -47,5 +47,5 @@ printf '%s\n\n' "$(setting)"
 printf '| capacity, rows/s | seeds | ready after, s |\n|--:|--:|--:|\n| %.0f | %d | %d |\n\n' "$capacity" "$seeds" "$ready_s"
 status=0
 wait "$writer" || status=$?
-cat "$scratch/load"
+sed -n "/OPERATION/,\$p" "$scratch/load"
 exit "$status"
