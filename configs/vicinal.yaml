@@ -445,8 +445,11 @@ cache:
 # What /metrics shows.
 metrics:
   # Collections whose requests are counted apart; those of further ones are
-  # counted under the label `other`. 0 to 4,096.
+  # counted under the label `other`. Dropped ones give up their place. 0 to 4,096.
   max_collections: 256
+  # A scrape on loopback needs no credentials, unless it has a proxy's headers. Turn this off
+  # behind a proxy on the same machine.
+  open_on_loopback: true
 
 # The log of slow requests, which `vicinal slow` shows.
 slow:
@@ -454,9 +457,11 @@ slow:
   # cost, and a tenth of this. 0: none is. At most 86,400,000.
   threshold_ms: 100
 
-# Traces, sent to an OpenTelemetry collector over OTLP/gRPC.
+# Traces, sent to an OpenTelemetry collector over OTLP. Without an endpoint here, the variables
+# OTEL_EXPORTER_OTLP_ENDPOINT, _PROTOCOL and _HEADERS and OTEL_SERVICE_NAME count.
 traces:
-  # The collector, as http://127.0.0.1:4317 or https://collector:4317. Empty: no traces.
+  # The collector's gRPC port, as http://127.0.0.1:4317. With a path it is called over HTTP, as
+  # https://collector:4318/v1/traces. Empty: no traces.
   endpoint: ""
   # The share of requests that get a trace, 0 to 1. Slow and failed ones always get one, and
   # so do those whose `traceparent` says sampled.

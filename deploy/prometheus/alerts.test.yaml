@@ -210,3 +210,68 @@ tests:
             exp_annotations:
               summary: "A shard has too few live voters, and takes no writes."
               action: "Run `vicinal cluster status`, and bring its nodes back."
+
+  - interval: 1m
+    input_series:
+      - {series: 'vicinal_store_away{job="vicinal", instance="a"}', values: "0x4 1x20"}
+    alert_rule_test:
+      - {alertname: VicinalStoreAway, eval_time: 9m, exp_alerts: []}
+      - alertname: VicinalStoreAway
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: vicinal, instance: a, severity: critical}
+            exp_annotations:
+              summary: "a does not reach its store."
+              action: "Run `vicinal doctor` for the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'vicinal_store_unreadable_packs{job="vicinal", instance="a"}', values: "0x4 1x20"}
+    alert_rule_test:
+      - {alertname: VicinalPackUnreadable, eval_time: 5m, exp_alerts: []}
+      - alertname: VicinalPackUnreadable
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: vicinal, instance: a, severity: critical}
+            exp_annotations:
+              summary: "a cannot read a pack."
+              action: "Run `vicinal store verify` for the lost rows."
+
+  - interval: 1m
+    input_series:
+      - {series: 'vicinal_closed_shards{job="vicinal", instance="a"}', values: "0x4 1x20"}
+    alert_rule_test:
+      - {alertname: VicinalShardClosed, eval_time: 9m, exp_alerts: []}
+      - alertname: VicinalShardClosed
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: vicinal, instance: a, severity: critical}
+            exp_annotations:
+              summary: "a has a shard that does not open."
+              action: "Run `vicinal doctor` for the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'vicinal_store_barred{job="vicinal", instance="a"}', values: "0x4 1x20"}
+    alert_rule_test:
+      - {alertname: VicinalStoreBarred, eval_time: 9m, exp_alerts: []}
+      - alertname: VicinalStoreBarred
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: vicinal, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a may not write to its store."
+              action: "Run `vicinal doctor` for the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'vicinal_store_uploads_failing{job="vicinal", instance="a"}', values: "0x4 1x20"}
+    alert_rule_test:
+      - {alertname: VicinalUploadsFail, eval_time: 19m, exp_alerts: []}
+      - alertname: VicinalUploadsFail
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {job: vicinal, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a cannot upload packs."
+              action: "Run `vicinal doctor` for the reason."

@@ -92,6 +92,48 @@ groups:
           summary: "{{ $labels.instance }} has lost lines of its audit log."
           action: "Check the disk of audit.directory."
 
+  - name: vicinal-store
+    rules:
+      - alert: VicinalStoreAway
+        expr: vicinal_store_away > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach its store."
+          action: "Run `vicinal doctor` for the reason."
+
+      - alert: VicinalPackUnreadable
+        expr: vicinal_store_unreadable_packs > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read a pack."
+          action: "Run `vicinal store verify` for the lost rows."
+
+      - alert: VicinalShardClosed
+        expr: vicinal_closed_shards > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has a shard that does not open."
+          action: "Run `vicinal doctor` for the reason."
+
+      - alert: VicinalStoreBarred
+        expr: vicinal_store_barred > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} may not write to its store."
+          action: "Run `vicinal doctor` for the reason."
+
+      - alert: VicinalUploadsFail
+        expr: vicinal_store_uploads_failing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload packs."
+          action: "Run `vicinal doctor` for the reason."
+
   - name: vicinal-cluster
     rules:
       - alert: VicinalNodeDown

@@ -124,6 +124,17 @@ class OnStandIn(unittest.TestCase):
         kernels = {"kmeans_assign_rows", "ivf_scan_rows_l2", "ivf_scan_codes"}
         self.assertLessEqual(kernels, {words[1] for words in machine.calls("run")})
 
+    def test_a_graph_is_begun_on_the_device(self) -> None:
+        machine, rows = self.machine(), vectors(ROWS, "f32", seed=1)
+        with machine.server() as server:
+            self.fill(server, "graph", rows, "f32", "l2", "kind: HNSW, flat_below_rows: 1")
+            self.assertEqual(server.figure("builds_total"), 1)
+            self.assertGreater(server.figure("build_seconds_sum"), 0)
+            found = server.search("graph", queries(11), params={"effort": 200})
+        exact = self.expected["f32", 11]
+        shared = sum(len({*a} & {*b}) for (a, _), (b, _) in zip(found, exact, strict=True))
+        self.assertGreaterEqual(shared, 0.95 * 11 * 10)
+
     def test_the_cpu_answers_for_a_lost_device(self) -> None:
         machine = self.machine()
         with machine.server() as server:

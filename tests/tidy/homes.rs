@@ -38,6 +38,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("python", &["prost-reflect", "pyo3"]),
     ("segment", &["arrow-select"]),
     ("server", &["tonic-reflection"]),
+    ("service", &["reqwest"]),
     ("store", &["foyer", "object_store", "reqwest"]),
     ("text", &["frostem", "icu_casemap", "icu_normalizer", "icu_properties"]),
     ("transport", &["rcgen", "x509-cert"]),

@@ -153,3 +153,19 @@ def test_ids_must_match_the_rows(line: Collection) -> None:
         line.update(MATRIX, ids=range(4))
     with pytest.raises(InvalidArgument, match="2 ids for at least 3 rows"):
         line.update(iter(MATRIX), ids=range(2))
+
+
+def test_a_change_begins_again_if_the_row_was_written_meanwhile(db: Database) -> None:
+    shop = db.create("shop", vector=Vector(2, "l2"), columns={"stock": "int64"})
+    shop.insert({"id": [1], "vector": [[0, 1]], "stock": [10]})
+    seen = []
+
+    def sell(row: dict[str, Any]) -> dict[str, int]:
+        seen.append(row["stock"])
+        if len(seen) == 1:
+            shop.update({"id": [1], "stock": [5]})
+        return {"stock": row["stock"] - 1}
+
+    assert shop.modify(1, sell)
+    assert (seen, shop.get(1)[0]["stock"]) == ([10, 5], 4)
+    assert not shop.modify(2, sell)

@@ -41,6 +41,7 @@ class AsyncCollection(CollectionHandle):
     insert = writing.insert
     upsert = writing.upsert
     update = writing.update
+    modify = writing.modify
     update_where = writing.update_where
     delete = writing.delete
     embed = models.embed

@@ -89,6 +89,7 @@ class Collection(CollectionHandle):
     insert = _blocking(writing.insert)
     upsert = _blocking(writing.upsert)
     update = _blocking(writing.update)
+    modify = _blocking(writing.modify)
     update_where = _blocking(writing.update_where)
     delete = _blocking(writing.delete)
     embed = _blocking(models.embed)

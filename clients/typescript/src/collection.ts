@@ -34,12 +34,14 @@ import {
   type Id,
   type IdInput,
   type Keyed,
+  needsTypes,
   type Parameters,
   packedRow,
   type Row,
   type RowInput,
   rowReader,
   type Selected,
+  type Types,
   type Value,
   type Values,
 } from "./values.js";
@@ -115,12 +117,16 @@ export interface Word {
   end: number;
 }
 
+/** How long the types of columns are kept, so that writes of single rows do not each ask. */
+const TYPES_MS = 1000;
+
 /** A collection. `R` describes its rows to the compiler; the server checks them by the declaration. */
 export class Collection<R extends object = Row> {
   /** The collection's name or alias. */
   readonly name: string;
   readonly #channel: Channel;
   readonly #remote: Remote;
+  #known: { types: Types; untilMs: number } | undefined;
 
   /** @internal Use `Database.collection`. */
   constructor(channel: Channel, name: string) {
@@ -198,6 +204,7 @@ export class Collection<R extends object = Row> {
       send,
       shardKey,
       models,
+      types: () => this.#types(options),
       isUniform: false,
       signal: options.signal,
       progress,
@@ -224,6 +231,7 @@ export class Collection<R extends object = Row> {
       send,
       shardKey,
       models,
+      types: () => this.#types(options),
       isUniform: false,
       signal: options.signal,
       progress,
@@ -248,7 +256,36 @@ export class Collection<R extends object = Row> {
       };
     };
     const models = () => this.#models(options);
-    return load(data, { send, models, isUniform: true, signal: options.signal, progress });
+    const types = () => this.#types(options);
+    return load(data, { send, models, types, isUniform: true, signal: options.signal, progress });
+  }
+
+  /**
+   * Reads a row, and sets the columns that `change` returns. If somebody else writes the row in
+   * between, it begins again, so no change is lost. Returns whether the row exists.
+   */
+  async modify<const Names extends Column<R> = "*">(
+    id: IdInput<R>,
+    change: (row: Selected<R, Names | "id">) => Values<R> | Promise<Values<R>>,
+    { columns, ...options }: CallOptions & Keyed & Optional<{ columns: readonly Names[] }> = {},
+  ): Promise<boolean> {
+    const ids = idList(id);
+    const wanted = { ids, columns, encoding: "base64", with_versions: true, consistency: "strong" };
+    for (;;) {
+      const answer = await this.#remote.send("get", "read", wanted, options);
+      const [row] = readRows<Selected<R, Names | "id">>(answer).rows;
+      if (row === undefined) return false;
+      const values = await change(row);
+      const types = needsTypes(values) ? await this.#types(options) : undefined;
+      const rows = [{ ...packedRow(values, types, "values"), id: ids[0] }];
+      const fields = { rows, versions: answer.versions };
+      if ((await this.#remote.send("update", "write", fields, options)).updated) return true;
+      // With the same version, it is a row rule that has kept the row.
+      const now = await this.#remote.send("get", "read", { ...wanted, columns: [] }, options);
+      if (now.versions?.[0] === answer.versions?.[0]) {
+        throw new VicinalError("permission_denied", "the row is not yours to change");
+      }
+    }
   }
 
   /** Gives all rows that pass the same values, at once in each shard. Returns their number. */
@@ -257,7 +294,8 @@ export class Collection<R extends object = Row> {
     values: Values<R>,
     { onCopies, ...options }: CountOptions & Keyed & Optional<{ parameters: Parameters }> = {},
   ): Promise<number> {
-    const fields = { filter, values: packedRow(values) };
+    const types = needsTypes(values) ? await this.#types(options) : undefined;
+    const fields = { filter, values: packedRow(values, types, "values") };
     return told(await this.#remote.send("update", "write", fields, options), onCopies).updated;
   }
 
@@ -397,6 +435,17 @@ export class Collection<R extends object = Row> {
       if (error instanceof VicinalError && error.code === "permission_denied") return [];
       throw error;
     }
+  }
+
+  /** Who may only write cannot know them. */
+  async #types({ signal, timeoutMs, traceparent }: CallOptions): Promise<Types> {
+    if (!this.#known || this.#known.untilMs < performance.now()) {
+      const describing = this.describe({ signal, timeoutMs, traceparent });
+      const isDenied = await tolerating("permission_denied", describing);
+      const types = isDenied ? {} : (await describing).types;
+      this.#known = { types, untilMs: performance.now() + TYPES_MS };
+    }
+    return this.#known.types;
   }
 
   async #shardKey({ signal, timeoutMs, traceparent }: CallOptions): Promise<string | undefined> {

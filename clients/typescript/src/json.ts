@@ -27,7 +27,8 @@ function write(value: unknown, place: Place): string {
       return String(value);
     case "number":
       if (!Number.isFinite(value)) refuse(place, `it is ${value}; give a finite number`);
-      return String(value);
+      // Its digits would spell another integer.
+      return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value);
     case "object":
       return value === null ? "null" : writeObject(value, place);
     default:

@@ -3,7 +3,7 @@
 import { type Copies, weakest } from "./copies.js";
 import { canceled, invalid, reasonOf, VicinalError } from "./errors.js";
 import { stringify, Verbatim } from "./json.js";
-import { checkId, type Id, packedRow } from "./values.js";
+import { checkId, type Id, needsTypes, packedRow, type Types } from "./values.js";
 
 /** Large enough to hide the cost of a request, and small enough to be repeated. */
 export const BATCH_CHARACTERS = 2 * 1024 * 1024;
@@ -78,6 +78,8 @@ export interface Plan {
   shardKey?: () => Promise<string | undefined>;
   /** Asks for the columns with models. They are needed only once a batch of texts is long. */
   models(): Promise<ModelColumn[]>;
+  /** Asks for the types of the columns. Only some values need them. */
+  types(): Promise<Types>;
   /** Whether the rows of a batch must have the same keys. */
   isUniform: boolean;
   signal: AbortSignal | undefined;
@@ -162,6 +164,7 @@ class Batches {
   /** The column of the tenants. It is null until it has been asked for. */
   #shardKey: string | undefined | null = null;
   #models: ModelColumn[] | undefined;
+  #types: Types | undefined;
   #characters = 0;
   #keys = "";
   #dueMs = Infinity;
@@ -178,6 +181,7 @@ class Batches {
     const { id, rows } = (item ?? {}) as { id?: unknown; rows?: unknown };
     const isPage = id === undefined && Array.isArray(rows);
     for (const row of isPage ? (rows as unknown[]) : [item]) {
+      if (!this.#types && needsTypes(row ?? {})) this.#types = await this.#plan.types();
       const { id, text, keys } = this.#encode(row);
       const isFull =
         this.#rows.size === BATCH_ROWS || this.#characters + text.length > BATCH_CHARACTERS;
@@ -233,7 +237,7 @@ class Batches {
     if (typeof row !== "object" || row === null || Symbol.iterator in row) {
       throw invalid(`${place}: a row is an object, like {id: 1, vector: [0, 1]}`);
     }
-    const columns = packedRow(row);
+    const columns = packedRow(row, this.#types, place);
     const { id } = columns;
     checkId(id, `${place}.id`);
     const names = this.#plan.isUniform ? Object.keys(columns) : [];

@@ -131,6 +131,8 @@ export class Transport {
         if (!(error instanceof VicinalError)) throw error;
         if (isInDoubt && !DOUBT.test(error.message)) error.message += `; ${DOUBT_NOTE}`;
         isInDoubt ||= request.effect === "write" && mayBeApplied(error);
+        // The server has tried its model as often as is of use.
+        if (error.message.startsWith("model `") && error.retryAfterMs === undefined) throw error;
         const isSilent = error.code === "deadline_exceeded" && error.cause !== undefined;
         const isAway = error.code === "unavailable" || isSilent;
         if (isAway) {

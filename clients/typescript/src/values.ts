@@ -113,8 +113,37 @@ export function packed<T>(value: T): T | string {
   return value instanceof Float32Array ? toBase64(value) : value;
 }
 
-export function packedRow(row: object): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, packed(value)]));
+/** Whether a number is within int64, but may have been rounded on its way there. */
+function isUnsafe(value: unknown): boolean {
+  return (
+    Number.isInteger(value) && !Number.isSafeInteger(value) && Math.abs(value as number) <= 2 ** 63
+  );
+}
+
+function checkIntegers(value: unknown, place: string): void {
+  const found = (Array.isArray(value) ? value : [value]).find(isUnsafe);
+  if (found) throw invalid(`${place}: the number ${found} may be rounded; give a bigint`);
+}
+
+/** Whether a row cannot be written without the types of its columns. */
+export function needsTypes(row: object): boolean {
+  return Object.entries(row).some(
+    ([name, value]) =>
+      value instanceof Float32Array ||
+      (name !== "id" && (Array.isArray(value) ? value.some(isUnsafe) : isUnsafe(value))),
+  );
+}
+
+/** Packs vectors, and refuses rounded integers. A column of unknown type may hold integers. */
+export function packedRow(row: object, types: Types | undefined, place: string) {
+  const entries = Object.entries(row).map(([name, value]): [string, unknown] => {
+    const type = types && Object.hasOwn(types, name) ? types[name] : undefined;
+    if (types && name !== "id" && /^$|int|timestamp/.test(type ?? "")) {
+      checkIntegers(value, `${place}.${name}`);
+    }
+    return [name, type?.startsWith("vector<") ? packed(value) : value];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** Marks dates, since a filter would take their texts for strings. */
@@ -124,6 +153,7 @@ export function wireParameters(parameters: Parameters | undefined): object | und
     return Array.isArray(value) ? value.map(wire) : value;
   };
   const entries = parameters && Object.entries(parameters);
+  for (const [name, value] of entries ?? []) checkIntegers(value, `parameters.${name}`);
   return entries && Object.fromEntries(entries.map(([name, value]) => [name, wire(value)]));
 }
 

@@ -206,10 +206,14 @@ export interface Routes {
     parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
     /** Milliseconds until the caller gives up. A write that timed out may still happen. */
     timeout_ms?: number | undefined;
+    /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
+    versions?: Array<string> | undefined;
   }; answer: {
     /** It is left out if the only copy has applied the write. */
     copies?: Copies | null | undefined;
     deleted: number;
+    /** With `versions`: the places in `ids`, from 0, of those that have not that version. */
+    left_out?: Array<number> | null | undefined;
     positions: Array<Position>;
   } };
   /** Deletes all rows of one tenant, atomically. It needs the right `write`. */
@@ -222,6 +226,8 @@ export interface Routes {
     /** It is left out if the only copy has applied the write. */
     copies?: Copies | null | undefined;
     deleted: number;
+    /** With `versions`: the places in `ids`, from 0, of those that have not that version. */
+    left_out?: Array<number> | null | undefined;
     positions: Array<Position>;
   } };
   /** Shows the plan of a search, and the ways that are not taken. It needs the right `read`. */
@@ -386,6 +392,8 @@ export interface Routes {
     }> | undefined;
     /** Milliseconds until the caller gives up. */
     timeout_ms?: number | undefined;
+    /** Also return the version of each row, for a write on that condition. */
+    with_versions?: boolean | undefined;
   }; answer: {
     /** With `partial_ok`: a line for each part that the answer lacks. */
     missing_rows?: Array<string> | undefined;
@@ -394,6 +402,8 @@ export interface Routes {
     rows: Array<Row>;
     /** The type of `id` and of each column. */
     types: { [key: string]: string };
+    /** With `with_versions`: one for each row. */
+    versions?: Array<string> | null | undefined;
   } };
   /** Adds rows. Those whose ids exist are skipped. It needs the right `write`. */
   "POST /v1/collections/{collection}/insert": { request: {
@@ -454,6 +464,8 @@ export interface Routes {
     rows: Array<Row>;
     /** The type of `id` and of each column. */
     types: { [key: string]: string };
+    /** With `with_versions`: one for each row. */
+    versions?: Array<string> | null | undefined;
   } };
   /** Finds the rows nearest to words, to a vector or to another row. It needs the right `read`. */
   "POST /v1/collections/{collection}/search": { request: {
@@ -706,10 +718,12 @@ export interface Routes {
     timeout_ms?: number | undefined;
     /** In place of `rows`: the values for all rows that pass `filter`. */
     values?: Row | null | undefined;
+    /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
+    versions?: Array<string> | undefined;
   }; answer: {
     /** It is left out if the only copy has applied the write. */
     copies?: Copies | null | undefined;
-    /** The places in `rows`, from 0, of those that do not exist or do not pass the filter. */
+    /** The places in `rows`, from 0, of those that do not exist, do not pass the filter or have another version. */
     missing: Array<number>;
     positions: Array<Position>;
     updated: number;
@@ -726,6 +740,8 @@ export interface Routes {
     rows: Array<Row>;
     /** Milliseconds until the caller gives up. A write that timed out may still happen. */
     timeout_ms?: number | undefined;
+    /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
+    versions?: Array<string> | undefined;
   }; answer: {
     /** It is left out if the only copy has applied the write. */
     copies?: Copies | null | undefined;
@@ -1240,6 +1256,8 @@ export type plain_EmbeddedColumn = {
 
 /** How a column of dense floats gets its vectors from texts. It needs feature level 14. A row of a write is embedded if it has no vector there: the column is left out, or the row's bit in `nulls` is set. An update that sets the text embeds it again. A null or blank text gives no vector, which only a nullable column allows. */
 export type plain_Embedding = {
+  /** The model's vector of a fixed text, in a short form. The server records it when rows are first embedded, and then refuses a model that gives another. A declaration cannot change it. */
+  fingerprint: string;
   /** A column of strings. */
   from: string;
   /** A name under `models` in the server's configuration. Empty: the column has no model. */
@@ -2076,6 +2094,8 @@ export type vicinal_v1_Change = {
 };
 
 export type vicinal_v1_ChangePasswordRequest = {
+  /** A caller who is signed in by a cookie must give it. It is checked whenever it is given. */
+  oldPassword?: string | undefined;
   password?: string | undefined;
 };
 
@@ -2340,10 +2360,16 @@ export type vicinal_v1_DamagedFile = {
   reason?: string | undefined;
 };
 
-/** A pack that is damaged or missing. */
+/** A pack that is damaged, missing, archived or silent. */
 export type vicinal_v1_DamagedPack = {
   collection?: string | undefined;
   database?: string | undefined;
+  /** The ids of the first of them, as texts. Delete or replace these and verify again to get the next. */
+  lostIds?: Array<string> | undefined;
+  /** With a shard key: the tenant of each of these ids. */
+  lostKeys?: Array<string> | undefined;
+  /** The rows that cannot be read whole. Not set if no node tells. With 0 only codes are damaged. */
+  lostRows?: string | undefined;
   /** Its name in the store. */
   object?: string | undefined;
   reason?: string | undefined;
@@ -2369,12 +2395,16 @@ export type vicinal_v1_DeleteRequest = {
   /** With a shard key: the tenant of the ids. It is required unless the caller's row rule fixes it. */
   key?: vicinal_v1_Value | undefined;
   options?: vicinal_v1_WriteOptions | undefined;
+  /** One for each id, as in UpsertRequest. */
+  versions?: Array<string> | undefined;
 };
 
 export type vicinal_v1_DeleteResponse = {
   copies?: vicinal_v1_Copies | undefined;
   /** Rows that existed and were deleted. */
   deleted?: string | undefined;
+  /** With `versions`: zero-based indexes of the ids that have not that version. */
+  leftOut?: Array<number> | undefined;
   positions?: Array<vicinal_v1_Position> | undefined;
 };
 
@@ -2572,6 +2602,8 @@ export type vicinal_v1_EmbeddedColumn = {
 
 /** How a column of dense floats gets its vectors from texts. It needs feature level 14. A row of a write is embedded if it has no vector there: the column is left out, or the row's bit in `nulls` is set. An update that sets the text embeds it again. A null or blank text gives no vector, which only a nullable column allows. */
 export type vicinal_v1_Embedding = {
+  /** The model's vector of a fixed text, in a short form. The server records it when rows are first embedded, and then refuses a model that gives another. A declaration cannot change it. */
+  fingerprint?: string | undefined;
   /** A column of strings. */
   from?: string | undefined;
   /** A name under `models` in the server's configuration. Empty: the column has no model. */
@@ -2869,6 +2901,8 @@ export type vicinal_v1_GetRequest = {
   /** With a shard key: the tenant of the ids. It is required unless the caller's row rule fixes it. */
   key?: vicinal_v1_Value | undefined;
   options?: vicinal_v1_ReadOptions | undefined;
+  /** Also return the version of each row. It needs feature level 15. */
+  withVersions?: boolean | undefined;
 };
 
 export type vicinal_v1_GetResponse = {
@@ -2878,6 +2912,8 @@ export type vicinal_v1_GetResponse = {
   readAt?: Array<vicinal_v1_Position> | undefined;
   /** The rows found, in the order asked for. */
   rows?: vicinal_v1_RowBatch | undefined;
+  /** With `with_versions`: one for each row found. Every write of a row gives it a new one. Compare them only for equality. */
+  versions?: Array<string> | undefined;
 };
 
 export type vicinal_v1_GetTrialRequest = {
@@ -4821,11 +4857,13 @@ export type vicinal_v1_UpdateRequest = {
   /** With a shard key: the tenant of the ids. It is required unless the caller's row rule fixes it. */
   key?: vicinal_v1_Value | undefined;
   options?: vicinal_v1_WriteOptions | undefined;
+  /** One for each id, as in UpsertRequest. */
+  versions?: Array<string> | undefined;
 };
 
 export type vicinal_v1_UpdateResponse = {
   copies?: vicinal_v1_Copies | undefined;
-  /** Zero-based indexes of the ids whose rows do not exist or do not pass the filter. */
+  /** Zero-based indexes of the ids whose rows do not exist, do not pass the filter or have another version. */
   missing?: Array<number> | undefined;
   positions?: Array<vicinal_v1_Position> | undefined;
   /** Rows updated. */
@@ -4866,13 +4904,15 @@ export type vicinal_v1_UpsertRequest = {
   existingOnly?: boolean | undefined;
   options?: vicinal_v1_WriteOptions | undefined;
   rows?: vicinal_v1_RowBatch | undefined;
+  /** One for each row, from `GetResponse.versions`. A row is written only if it still has that version. The empty text expects that there is no row. It needs feature level 15. */
+  versions?: Array<string> | undefined;
 };
 
 export type vicinal_v1_UpsertResponse = {
   copies?: vicinal_v1_Copies | undefined;
   /** Rows that were new. */
   inserted?: string | undefined;
-  /** Zero-based batch indexes of the rows skipped because of `condition` or `existing_only`. */
+  /** Zero-based batch indexes of the rows skipped because of `condition`, `existing_only` or `versions`. */
   leftOut?: Array<number> | undefined;
   positions?: Array<vicinal_v1_Position> | undefined;
   /** Rows that replaced an existing row. */
@@ -5093,7 +5133,7 @@ export type vicinal_v1_WordPlan = {
 
 /** Options of every write. */
 export type vicinal_v1_WriteOptions = {
-  /** A 16-byte id that makes a retried write apply exactly once: a repeated id returns the first attempt's outcome. A shard remembers the ids of its last 524,288 log entries, or fewer if those entries skipped more than 16 million rows. If empty, the server generates an id, and a retry counts as a new request. */
+  /** A 16-byte id that makes a retried write apply exactly once: a repeated id returns the first attempt's outcome. With other rows it is refused, and another change of the catalogue is applied. A shard remembers the ids of its last 524,288 log entries, or fewer if those entries skipped more than 16 million rows. If empty, the server generates an id, and a retry counts as a new request. */
   requestId?: string | undefined;
   /** Milliseconds until the caller gives up; 0: none. A write that timed out may still happen: repeat it with the same request_id to learn its outcome. */
   timeoutMs?: number | undefined;

@@ -73,13 +73,14 @@ test("the next address is tried, and then kept", async (t) => {
 });
 
 test("a session has the latest position, and a Float32Array travels as base64", async (t) => {
-  const { address, seen } = await mock(t, inserted, counted);
+  const described = answer({ types: { vector: "vector<f32>" } });
+  const { address, seen } = await mock(t, described, inserted, counted);
   const rows = connect(address, { consistency: "session" }).collection("rows");
   await rows.insert({ id: 2n ** 63n - 1n, vector: new Float32Array([9, 1]).subarray(1) });
   await rows.count();
   await rows.count();
-  assert.equal(seen[0]?.body, '{"rows":[{"id":9223372036854775807,"vector":"AACAPw=="}]}');
-  assert.deepEqual(JSON.parse(seen[2]?.body ?? "").session, [{ shard: "1", index: "7" }]);
+  assert.equal(seen[1]?.body, '{"rows":[{"id":9223372036854775807,"vector":"AACAPw=="}]}');
+  assert.deepEqual(JSON.parse(seen[3]?.body ?? "").session, [{ shard: "1", index: "7" }]);
 });
 
 test("retries end, and refusals are not repeated", async (t) => {

@@ -368,3 +368,32 @@ test("a far collection is warmed and verified, with a key and with a password", 
     ["far"],
   );
 });
+
+test("no value is stored as another", async () => {
+  const columns = [
+    { name: "n", type: "int64" },
+    { name: "x", type: "float64" },
+    { name: "m", type: "json" },
+    { name: "list", type: "array<float32>" },
+  ] as const;
+  const rows = await database().create("rows", { vectors: VECTORS, columns });
+  const [floats, large] = [new Float32Array([1, 2]), 2 ** 60];
+  const row = { id: 1, vector: floats, n: 1, x: large, m: floats, list: floats };
+  await rows.upsert(row);
+  const [stored] = (await rows.get(1)).rows;
+  assert.deepEqual(stored, { id: 1n, n: 1n, x: large, m: [1, 2], list: [1, 2] });
+  await assert.rejects(rows.upsert({ ...row, n: large }), /rows\[0\]\.n: .* may be rounded/);
+  await assert.rejects(rows.updateWhere("true", { n: large }), /may be rounded/);
+  const filtered = { filter: "n in {some}", parameters: { some: [1, large] } };
+  await assert.rejects(rows.count(filtered), /parameters\.some: .* may be rounded/);
+  await rows.update({ id: 1, m: { large } });
+  assert.deepEqual((await rows.get(1)).rows[0]?.m, { large });
+});
+
+test("changes of one row at the same time are all kept", async () => {
+  const { items } = await shop();
+  const raise = () => items.modify(0, ({ price }) => ({ price: Number(price) + 1 }));
+  assert.deepEqual(await Promise.all(Array.from({ length: 8 }, raise)), Array(8).fill(true));
+  assert.equal((await items.get(0)).rows[0]?.price, 8);
+  assert.equal(await items.modify(77, () => ({ price: 1 })), false);
+});

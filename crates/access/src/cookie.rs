@@ -2,7 +2,7 @@
 //!
 //! The tag is an HMAC under the stored hash of the password or key. That hash is a secret of the
 //! catalogue, so every node can check the tag, nothing more is stored, and a change of the
-//! credential ends its cookies.
+//! credential ends its cookies. Only a sign-out is stored, as the end of its cookie.
 
 use crate::caller::Caller;
 use crate::digest::hex;
@@ -21,7 +21,7 @@ pub(crate) struct Cookie<'a> {
     pub(crate) kind: &'a str,
     /// A user's name, or a key's id.
     pub(crate) name: &'a str,
-    end_us: u64,
+    pub(crate) end_us: u64,
 }
 
 /// The cookie of a caller who has just shown a password or a key. Other callers have none.
@@ -34,6 +34,11 @@ impl<'a> Cookie<'a> {
         let mut parts = text.split(':');
         let (kind, name, end_us) = (parts.next()?, parts.next()?, parts.next()?.parse().ok()?);
         Some(Self { text, kind, name, end_us })
+    }
+
+    /// Its kind and name.
+    pub(crate) fn holder(&self) -> String {
+        format!("{}:{}", self.kind, self.name)
     }
 
     /// Checks it against the caller that it names.

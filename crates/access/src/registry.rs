@@ -3,6 +3,7 @@
 mod changes;
 mod format;
 mod notes;
+mod sign_outs;
 
 pub use notes::Topic;
 
@@ -141,6 +142,9 @@ impl Registry {
     /// A refusal if it counts no more.
     pub fn caller_of_cookie(&self, text: &str, now_us: u64) -> Result<Caller, Refusal> {
         let cookie = Cookie::parse(text).ok_or(Refusal::Cookie)?;
+        if self.is_signed_out(&cookie) {
+            return Err(Refusal::Cookie);
+        }
         let named = match cookie.kind {
             "key" => self.keys_by_id.get(cookie.name).cloned().map(Caller::Key),
             _ => self.users.get(cookie.name).cloned().map(Caller::User),

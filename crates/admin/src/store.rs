@@ -24,6 +24,9 @@ Examples:
 Stop the other cluster or copy first. Sweeps will remove all packs that this cluster does not
 name, so the other one loses its far values.";
 
+/// The lost rows of a pack that are named without `--json`.
+const SHOWN_IDS_MAX: usize = 20;
+
 /// The subcommands of `vicinal store`.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
@@ -87,12 +90,13 @@ async fn verify(args: &VerifyArgs) -> Result<(), Failure> {
             grid.row([format!("{database}/{collection}"), object.clone(), reason.clone()]);
         }
         grid.print()?;
+        damaged.iter().try_for_each(|pack| output::line(lost_text(pack)))?;
     }
     if damaged.is_empty() {
         return Ok(());
     }
     Err(Failure::new(format!(
-        "{} of {all} cannot be read whole; put the objects back from a copy of the store, or restore the collection from a snapshot",
+        "{} of {all} cannot be read whole; put the objects back from a copy of the store, restore the collection from a snapshot, or delete or replace the lost rows",
         output::count(damaged.len() as u64)
     )))
 }
@@ -100,8 +104,29 @@ async fn verify(args: &VerifyArgs) -> Result<(), Failure> {
 fn pack_json(pack: &DamagedPack) -> Value {
     json!({
         "object": pack.object, "database": pack.database, "collection": pack.collection,
-        "reason": pack.reason,
+        "reason": pack.reason, "lost_rows": pack.lost_rows, "lost_ids": pack.lost_ids,
+        "lost_keys": pack.lost_keys,
     })
+}
+
+fn lost_text(pack: &DamagedPack) -> String {
+    let named = |(at, id): (usize, &String)| match pack.lost_keys.get(at) {
+        Some(key) => format!("{id} of tenant {key}"),
+        None => id.clone(),
+    };
+    let first =
+        Vec::from_iter(pack.lost_ids.iter().enumerate().take(SHOWN_IDS_MAX).map(named)).join(", ");
+    let lost = match pack.lost_rows {
+        None => "no node tells which rows are lost".to_owned(),
+        Some(0) => "no row is lost, but searches may fail until its rows are updated or replaced"
+            .to_owned(),
+        Some(rows) if rows <= SHOWN_IDS_MAX as u64 => format!("{rows} rows are lost: {first}"),
+        Some(rows) => {
+            let (rows, listed) = (output::count(rows), output::count(pack.lost_ids.len() as u64));
+            format!("{rows} rows are lost: {first}, …; --json lists {listed}")
+        }
+    };
+    format!("{}: {lost}", pack.object)
 }
 
 async fn claim(args: &Args) -> Result<(), Failure> {

@@ -232,6 +232,7 @@ impl Collection {
             ids,
             options: self.client.write_options(),
             filter,
+            versions: Vec::new(),
         };
         let aim = self.client.aim_ids(&self.name, key, message.ids.as_ref());
         let send = |link: Link, request| {
@@ -291,6 +292,7 @@ impl Collection {
             ids: Some(convert::ids(ids)),
             columns: columns.iter().map(ToString::to_string).collect(),
             options: Some(options),
+            with_versions: false,
         };
         let options = message.options.get_or_insert_default();
         let aim = self.client.aim_read(&message.collection, options, None);

@@ -2,13 +2,14 @@
 
 mod connections;
 mod trace;
+mod waits;
 
 use crate::credentials::Credentials;
 use crate::error::{Error, Result};
 use crate::key_source::KeySource;
 use crate::link::{Link, LinkOptions, PING_PAUSE};
 use crate::proto;
-use crate::retry::{Failed, Listener, Retry, RetryBudget};
+use crate::retry::{Failed, Listener, ModelWaits, Retry, RetryBudget};
 use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
 use rand::rngs::SmallRng;
@@ -49,6 +50,7 @@ struct Shared {
     retry: Retry,
     retry_budget: RetryBudget,
     listener: Option<Listener>,
+    model_waits: Option<ModelWaits>,
     /// This lock guards only the generator, and is held for one draw.
     random: Mutex<SmallRng>,
     /// This lock guards only the positions.
@@ -67,6 +69,7 @@ pub struct ClientBuilder {
     timeout: Option<Duration>,
     retry: Retry,
     listener: Option<Listener>,
+    model_waits: Option<ModelWaits>,
     link: LinkOptions,
     routing: Routing,
     consistency: proto::Consistency,
@@ -89,6 +92,7 @@ impl Client {
             timeout: Some(Duration::from_secs(30)),
             retry: Retry::default(),
             listener: None,
+            model_waits: None,
             link: LinkOptions {
                 connect_timeout: Duration::from_secs(5),
                 message_bytes: limits::MESSAGE_BYTES_MAX,
@@ -241,14 +245,16 @@ impl Client {
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        let (retries, start) = (self.shared.retry.retries, Instant::now());
+        let (retries, mut start) = (self.shared.retry.retries, Instant::now());
+        let model_waits = self.shared.model_waits.as_ref();
         let (mut attempt, mut source) = (0, self.shared.key_source.as_deref());
         loop {
             let key = source.map(|source| (source, source.version()));
             let began = Instant::now();
             let outcome = match &self.shared.servers {
                 Servers::One(link) => {
-                    let outcome = send(link.clone(), attempt == retries && key.is_none()).await;
+                    let is_last = attempt == retries && key.is_none() && model_waits.is_none();
+                    let outcome = send(link.clone(), is_last).await;
                     outcome.map_err(|status| Failed::new(&status, self.address()))
                 }
                 Servers::Several(nodes) => {
@@ -270,6 +276,11 @@ impl Client {
                 source = None;
                 continue;
             }
+            if let Some((ModelWaits(decide), asked)) = model_waits.zip(failure.model_wait()) {
+                tokio::time::sleep(decide(&failure.error, asked)).await;
+                start = Instant::now();
+                continue;
+            }
             let Some(wait) = self.retry_wait(attempt, &failure, start) else { return Err(failure) };
             if let Some(Listener(listen)) = &self.shared.listener {
                 listen(&failure.error, began.elapsed());
@@ -282,7 +293,8 @@ impl Client {
     /// The wait before the next attempt, or none if the failure is final.
     fn retry_wait(&self, attempt: u32, failure: &Failed, start: Instant) -> Option<Duration> {
         let (retry, hint) = (self.shared.retry, failure.retry_after);
-        if attempt == retry.retries || failure.error.code() != Code::Unavailable && hint.is_none() {
+        let is_final = failure.error.code() != Code::Unavailable && hint.is_none();
+        if attempt == retry.retries || is_final || failure.is_given_up() {
             return None;
         }
         let wait = retry.wait(attempt, hint, self.draw(|random| random.random()));
@@ -405,14 +417,6 @@ impl ClientBuilder {
     #[must_use]
     pub fn retry(mut self, retry: Retry) -> Self {
         self.retry = retry;
-        self
-    }
-
-    /// Calls a function before each retry, with the failure and the time that its attempt took. Use
-    /// it to tell people why a call takes long.
-    #[must_use]
-    pub fn on_retry(mut self, listen: impl Fn(&Error, Duration) + Send + Sync + 'static) -> Self {
-        self.listener = Some(Listener(Arc::new(listen)));
         self
     }
 
@@ -560,6 +564,7 @@ impl ClientBuilder {
             retry: self.retry,
             retry_budget: RetryBudget::default(),
             listener: self.listener,
+            model_waits: self.model_waits,
             random: Mutex::new(SmallRng::from_os_rng()),
             session: Mutex::default(),
         });

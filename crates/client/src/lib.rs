@@ -77,6 +77,7 @@ mod trials;
 mod update;
 mod upsert;
 mod vectors;
+mod versioned;
 mod words;
 mod writer;
 
@@ -113,6 +114,7 @@ pub use tenants::{KeyValue, Tenant, TenantPages, TenantSize};
 pub use tonic::Code;
 pub use update::UpdateWhere;
 pub use upsert::UpsertIf;
+pub use versioned::Versioned;
 pub use vicinal_types::{
     ArrayItem, ColumnIndex, Effort, ElementType, IdType, Ids, IndexCodes, IndexEngine, IndexKind,
     IndexLayout, IndexObjective, Metric, Nearer, RecallTarget, Replication, RowId, ScalarType,

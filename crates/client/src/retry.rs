@@ -11,11 +11,14 @@ use tonic_types::StatusExt as _;
 /// How the refusals of an overloaded server begin.
 const OVERLOADED: &str = "the server is overloaded";
 
+/// How the failures of a server's model begin.
+const OF_MODEL: &str = "model `";
+
 /// The number of retries and the delays between them.
 ///
 /// A call is retried after `UNAVAILABLE`, a broken connection, or a refusal with a retry delay
 /// (`google.rpc.RetryInfo`, sent for full memory or a quota). Writes carry a request id, so a
-/// retried write applies only once.
+/// retried write applies only once. A model that the server has given up is not tried again.
 ///
 /// At an overloaded server, a client makes 100 retries, and then one for every ten answered calls.
 ///
@@ -48,6 +51,18 @@ type Listen = dyn Fn(&Error, Duration) + Send + Sync;
 impl std::fmt::Debug for Listener {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Listener")
+    }
+}
+
+/// Gets a model's refusal and the wait that it asks for, and returns the time to sleep.
+#[derive(Clone)]
+pub(crate) struct ModelWaits(pub(crate) Arc<Wait>);
+
+type Wait = dyn Fn(&Error, Duration) -> Duration + Send + Sync;
+
+impl std::fmt::Debug for ModelWaits {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("ModelWaits")
     }
 }
 
@@ -96,6 +111,21 @@ impl RetryBudget {
 }
 
 impl Failed {
+    /// The wait that a model asks for, if it limits its rate.
+    pub(crate) fn model_wait(&self) -> Option<Duration> {
+        self.retry_after
+            .filter(|_| self.is_of_model() && self.error.code() == Code::ResourceExhausted)
+    }
+
+    /// Whether the server has tried its model as often as is of use.
+    pub(crate) fn is_given_up(&self) -> bool {
+        self.is_of_model() && self.retry_after.is_none()
+    }
+
+    fn is_of_model(&self) -> bool {
+        matches!(&self.error, Error::Refused { message, .. } if message.starts_with(OF_MODEL))
+    }
+
     pub(crate) fn new(status: &Status, address: &str) -> Self {
         let retry_after = status.get_details_retry_info().and_then(|info| info.retry_delay);
         Self { error: Error::from_status(status, address), retry_after }

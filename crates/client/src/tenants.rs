@@ -96,6 +96,14 @@ impl Collection {
 }
 
 impl Tenant {
+    /// Reads and writes its rows with their versions. The rows of an upsert bring their key.
+    pub fn versioned(&self) -> crate::versioned::Versioned {
+        crate::versioned::Versioned {
+            collection: self.collection.clone(),
+            key: Some(self.key.clone()),
+        }
+    }
+
     /// Its value of the shard key.
     pub fn key(&self) -> &TenantKey {
         &self.key

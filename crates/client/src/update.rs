@@ -74,6 +74,7 @@ impl Collection {
             filter,
             columns,
             options: self.client().write_options(),
+            versions: Vec::new(),
         };
         let aim = self.client().aim_ids(self.name(), key, message.ids.as_ref());
         let send = |link: Link, request| {

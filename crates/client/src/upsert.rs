@@ -57,6 +57,7 @@ impl Collection {
             options: self.client().write_options(),
             condition: condition.map(Filter::into_message),
             existing_only: new_ids == NewIds::LeftOut,
+            versions: Vec::new(),
         };
         let send = |link: Link, request| {
             link.unary::<_, proto::UpsertResponse>("/vicinal.v1.Rows/Upsert", request)

@@ -79,7 +79,11 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         }
         let is_tier =
             |change: &Change| ["tier", "far_above_bytes"].contains(&change.field.as_str());
-        let is_moving = args.wait && applied.changes.iter().any(is_tier);
+        // An earlier apply may have begun the move. Without one under way the wait ends at once.
+        let is_moving = args.wait
+            && !applied.created
+            && (applied.changes.iter().any(is_tier)
+                || is_tiered(&client.collection(&file.collection)).await?);
         if !args.dry_run && (is_moving || waits && applied.segments_to_reindex > 0) {
             indexing::wait(&client.collection(&file.collection)).await?;
             if !args.json {
@@ -88,6 +92,14 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         }
         Ok(())
     })
+}
+
+/// Whether a collection is far, or has far segments.
+async fn is_tiered(collection: &vicinal_client::Collection) -> Result<bool, Failure> {
+    let described = collection.describe().await?;
+    let is_far =
+        described.tiering.as_ref().is_some_and(|of| of.tier() == vicinal_client::proto::Tier::Far);
+    Ok(is_far || described.segments.iter().any(|segment| segment.far_bytes > 0))
 }
 
 fn splits(applied: &ApplyCollectionResponse) -> bool {

@@ -83,7 +83,8 @@ struct Filled {
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
-        let (collection, started) = (args.target.connect().await?, SystemClock.now());
+        let client = args.target.connection.connect_for_load().await?;
+        let (collection, started) = (client.collection(&args.target.collection), SystemClock.now());
         let column = prepare(&collection, args).await?;
         let lacking = format!("`{column}` is null");
         let without_vector = collection.count_where(lacking.as_str()).await?;
@@ -104,7 +105,11 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             }
         }
         filled.seconds = SystemClock.now().saturating_duration_since(started).as_secs_f64();
-        print(&filled, args)
+        print(&filled, args)?;
+        if filled.refused > 0 && filled.without_vector == collection.count().await? {
+            return Err(Failure::new("the model has refused every text, so no row has a vector"));
+        }
+        Ok(())
     })
 }
 

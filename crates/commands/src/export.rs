@@ -1,10 +1,12 @@
 //! `vicinal export`.
 
 mod destination;
+mod shown;
 mod text_file;
 
 use destination::{Destination, Existing};
 use serde_json::json;
+use shown::Shown;
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use text_file::{Syntax, TextFile};
@@ -143,7 +145,9 @@ async fn export(
         Format::Jsonl => Some(Syntax::JsonLines),
     };
     if let Some(syntax) = syntax {
-        let mut file = TextFile::new(rows.file(), &export, syntax).map_err(failed)?;
+        let is_terminal = rows.is_terminal();
+        let mut file =
+            TextFile::new(Shown::new(rows.file(), is_terminal), &export, syntax).map_err(failed)?;
         copy(&mut export, |page| file.write(page).map_err(failed)).await?;
         let formula_count = file.finish().map_err(failed)?;
         if formula_count > 0 && syntax == Syntax::Csv {

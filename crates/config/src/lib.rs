@@ -25,7 +25,7 @@ pub use settings::{
     GRPC_PORT, GpuConfig, GpuUse, HttpConfig, JwtConfig, LimitsConfig, Loaded, LogConfig,
     LogFormat, McpConfig, MemoryConfig, MetricsConfig, MilvusConfig, ModelConfig, ProfilesConfig,
     RaftConfig, SearchConfig, ServerConfig, SlowConfig, SnapshotsConfig, StorageConfig,
-    TieringConfig, TlsConfig, TraceCompression, TracesConfig, WarmUp, duration_ms, shown_url,
-    with_port,
+    TieringConfig, TlsConfig, TraceCompression, TraceHeaders, TracesConfig, WarmUp, duration_ms,
+    shown_url, with_port,
 };
 pub use yaml::{parse_yaml, yaml_text};

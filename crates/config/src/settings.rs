@@ -27,7 +27,9 @@ pub use gpu::{GpuConfig, GpuUse};
 pub use http::{HttpConfig, McpConfig};
 pub use milvus::MilvusConfig;
 pub use models::ModelConfig;
-pub use monitoring::{DoctorConfig, ProfilesConfig, SlowConfig, TraceCompression, TracesConfig};
+pub use monitoring::{
+    DoctorConfig, ProfilesConfig, SlowConfig, TraceCompression, TraceHeaders, TracesConfig,
+};
 pub use origins::Loaded;
 pub use tiering::{Compression, Eviction, TieringConfig, WarmUp};
 
@@ -259,6 +261,8 @@ pub struct MetricsConfig {
     /// Collections that get request metrics of their own; further ones share
     /// the label `other`.
     pub max_collections: usize,
+    /// Whether a direct scrape on loopback needs no credentials.
+    pub open_on_loopback: bool,
 }
 
 /// Logs.
@@ -377,7 +381,7 @@ impl Default for LimitsConfig {
 
 impl Default for MetricsConfig {
     fn default() -> Self {
-        Self { max_collections: 256 }
+        Self { max_collections: 256, open_on_loopback: true }
     }
 }
 

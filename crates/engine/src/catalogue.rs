@@ -210,6 +210,11 @@ impl Catalogue {
         NeededLevel::of_rows(command).check(self.level_in_force())
     }
 
+    /// All replicas of this node, open or not. It may wait for the disk.
+    pub(crate) fn all_hosted(&self) -> AllHosted {
+        self.shards.read().clone()
+    }
+
     /// All shards that are open.
     pub(crate) fn shards(&self) -> Vec<Arc<Shard>> {
         self.shards.read().values().filter_map(|it| it.opened.as_ref().ok().cloned()).collect()

@@ -23,7 +23,7 @@ pub(crate) use facts::{Overview, ShardOverview};
 pub(crate) use keeper::Keeper;
 pub(crate) use leading::Applied;
 pub(crate) use splitter::{Outdated, start_splitter};
-pub(crate) use store::{Answers, unanimous};
+pub(crate) use store::{Answers, LostRows, unanimous};
 
 use crate::catalogue::{Catalogue, CatalogueCommand, Group};
 use crate::options::EngineOptions;

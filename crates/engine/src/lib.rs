@@ -125,6 +125,7 @@ pub use vicinal_postings::SparseVector;
 pub use vicinal_segment::Recipe;
 pub use vicinal_segment::columns::IdRef;
 pub use vicinal_segment::columns::{multi, sparse};
+pub use vicinal_segment::key_ref;
 pub use vicinal_segment::{AnswerMemory, MemoryOptions, NameRef, Pressure};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
@@ -135,5 +136,5 @@ pub use vicinal_shard::{
 pub use vicinal_text::{Language, Reading};
 pub use vicinal_tier::{
     CodecFigures, Compression, Eviction, FarWork, LevelCounters, LevelFigures, StoredPack,
-    TierFigures, TierOptions, WarmUp, Warmed,
+    TierFigures, TierOptions, UnreadablePack, WarmUp, Warmed,
 };

@@ -185,6 +185,8 @@ pub struct Page {
     pub rows: RowBatch,
     /// The tenant of each row, if the collection has a shard key that the request does not fix.
     pub keys: Option<Ids>,
+    /// The version of each row of a get. A scroll has none.
+    pub versions: Vec<vicinal_types::Version>,
     /// The cursor of the next page. `None` after the last page.
     pub next: Option<Vec<u8>>,
     /// The far segments that a partial answer has left out, one line each.

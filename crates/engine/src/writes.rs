@@ -19,12 +19,13 @@ use bytes::Bytes;
 use checked::{Checked, names_of};
 use outcomes::{Outcomes, Part};
 use splits::Cut;
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use vicinal_cluster::ProposeError;
-use vicinal_shard::command::Header;
+use vicinal_shard::command::{Header, NeededLevel};
 use vicinal_shard::{Missing, Shard, UpsertCondition, Write, WriteOutcome};
 use vicinal_types::{
-    Cancel, CollectionId, Error, GroupId, RequestId, Result, RowBatch, SlotRange, limits,
+    Cancel, CollectionId, Error, GroupId, RequestId, Result, RowBatch, SlotRange, Version, limits,
 };
 
 /// A write that may be proposed.
@@ -78,6 +79,29 @@ impl CollectionHandle {
     pub fn writing_until(mut self, cancel: Cancel) -> Self {
         self.terms.write_cancel = Some(cancel);
         self
+    }
+
+    /// The same handle, whose writes by id leave out each row that has not this version when they are
+    /// applied. [`Version::NO_ROW`] expects no row. They always wait for their outcome.
+    #[must_use]
+    pub fn expecting(mut self, versions: Option<Arc<[Version]>>) -> Self {
+        self.terms.versions = versions;
+        self
+    }
+
+    /// The same handle, whose writes are refused if their request id has come with another digest.
+    #[must_use]
+    pub fn with_digest(mut self, digest: Option<NonZeroU32>) -> Self {
+        self.terms.digest = digest;
+        self
+    }
+
+    /// Makes sure that versions of rows can be used.
+    ///
+    /// # Errors
+    /// `Invalid` below their feature level.
+    pub fn check_versions(&self) -> Result<()> {
+        NeededLevel::VERSIONS.check(self.engine.catalogue().level_in_force())
     }
 
     /// Like [`write`](Self::write), but waits for the outcome.
@@ -143,6 +167,7 @@ impl CollectionHandle {
         let checked = Checked::new(&header, &live.info.spec, (write, key.as_ref()), rule.as_ref())?;
         self.check_texts(&live.info.spec.schema, write)?;
         let (copied_bytes, checked) = (checked.copied_bytes(), checked.filling_from(self.source));
+        let checked = checked.on_terms(&live.info.spec.schema, &self.terms)?;
         let commands = match only {
             Some(only) => {
                 Commands::One(only.group, checked.encode(&header, &live.info.spec.schema)?)
@@ -304,10 +329,10 @@ impl Engine {
         };
         let Some(collection) = forwarded else {
             journal.inspect(|journal| journal.note_attempt(group, self.node_id()));
-            let (node, proposed) = (self.node().clone(), command.clone());
-            return self.catalogue().before_proposing(group, &command, cancel, move |ready| {
+            let node = self.node().clone();
+            return self.catalogue().before_proposing(group, command, cancel, move |ready| {
                 match ready {
-                    Ok(entered) => {
+                    Ok((proposed, entered)) => {
                         let reply = |outcome| {
                             drop(entered);
                             done(outcome_of(outcome));

@@ -9,6 +9,10 @@ pub(crate) const VECTOR: &str = "vector";
 /// Columns without a name get this one, followed by their position from 1.
 pub(crate) const UNNAMED: &str = "column";
 
+/// Objects that hold the columns of a row in Qdrant, Elasticsearch, Weaviate, Milvus and Vespa.
+pub(crate) const ENVELOPES: [&str; 7] =
+    ["payload", "_source", "properties", "_additional", "entity", "$meta", "fields"];
+
 /// Lists of this many floats are vectors whatever their name. Shorter ones are often coordinates.
 pub(crate) const LONG_DIM_MIN: usize = 16;
 

@@ -119,6 +119,9 @@ impl Reader {
             rows += 1;
             match self.convert() {
                 Ok((key, id)) => {
+                    if self.row.multi.iter().flatten().any(|list| list.padding > 0) {
+                        self.source.note(multi::PADDING);
+                    }
                     let id_bytes = if let RowId::Str(id) = &id { id.len() } else { 8 };
                     bytes += id_bytes + vector_bytes + self.row.scalar_bytes;
                     bytes +=
@@ -263,7 +266,9 @@ fn read_multi(source: &Source, column: &MultiColumn) -> Result<Option<multi::Lis
             "the vectors are missing, and the column takes no nulls; `[]` is none".to_owned()
         );
     }
-    (!cell.is_missing()).then(|| multi::of_cell(&cell, column.kind)).transpose()
+    // An export has the rows as they were stored.
+    let keeps_zeros = source.declaration().is_some();
+    (!cell.is_missing()).then(|| multi::of_cell(&cell, column.kind, keeps_zeros)).transpose()
 }
 
 fn read_scalar(source: &Source, column: &ScalarColumn) -> Result<Option<ScalarValue>, String> {

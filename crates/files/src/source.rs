@@ -157,6 +157,14 @@ impl Source {
         self.first_malformed.as_ref()
     }
 
+    /// Adds to the notes, unless they have it.
+    pub(crate) fn note(&mut self, note: &str) {
+        let notes = &mut self.main.header.notes;
+        if notes.iter().all(|known| known != note) {
+            notes.push(note.to_owned());
+        }
+    }
+
     /// Guesses and omissions so far, each once.
     pub fn notes(&self) -> Vec<String> {
         let mut seen = HashSet::new();

@@ -121,6 +121,9 @@ impl Auth {
             record.facts.lock().claimed = claimed;
         })?;
         let principal = record.principal.get_or_init(|| principal);
+        if headers.get(AUTHORIZATION).is_some_and(|of| of.as_bytes().starts_with(b"Cookie ")) {
+            record.facts.lock().is_by_cookie = true;
+        }
         check_need(principal, record.rpc.requirement())?;
         let Caller::Key(key) = principal.caller() else { return Ok(None) };
         let Some(quota) = self.store.quota(key) else { return Ok(None) };
@@ -163,6 +166,11 @@ impl Auth {
             }
             Ok(outcome)
         })
+    }
+
+    /// Whether a collection has this name as its own.
+    pub(crate) fn has_collection(&self, database: &str, name: &str) -> bool {
+        self.store.engine().collection(database, name).is_ok_and(|of| of.spec.name == name)
     }
 
     /// Says whether a user has this password. A wrong one counts as a failed sign-in.

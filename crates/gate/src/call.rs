@@ -133,7 +133,7 @@ impl Call {
             rule: rule.map(Arc::new),
             key: self.context.key.clone(),
             journal: Some(Arc::clone(&record.journal)),
-            write_cancel: None,
+            ..Terms::default()
         }))
     }
 

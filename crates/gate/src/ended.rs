@@ -27,6 +27,10 @@ pub struct Ended {
     pub code: Code,
     /// Whether it was slow.
     pub is_slow: bool,
+    /// Whether it came as JSON over HTTP.
+    pub is_json: bool,
+    /// Its header `tracestate`.
+    pub trace_state: Option<Box<http::HeaderValue>>,
     /// Its collection, if it got one.
     pub collection: Option<Arc<Collection>>,
     /// Its phases.

@@ -16,7 +16,6 @@ use crate::floods::{Floods, Refusal};
 use crate::forward_header::TOOK_US;
 use crate::peeked::Peeked;
 use crate::record::{Record, Views};
-use crate::requests::Requests;
 use crate::rpc::{Requirement, Rpc};
 use crate::timeout;
 use crate::turns::Turns;
@@ -64,7 +63,6 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 pub struct Gate {
     auth: Arc<Auth>,
     belonging: Belonging,
-    requests: Requests,
     in_flight: Arc<Semaphore>,
     spare: Arc<Semaphore>,
     turns: Arc<Turns>,
@@ -102,7 +100,6 @@ impl Gate {
             auth,
             floods: (!is_audited).then(|| Floods::new(Arc::new(SystemClock))),
             belonging: Belonging::of(engine),
-            requests: Requests::new(config.metrics.max_collections),
             in_flight: Arc::new(Semaphore::new(limits.requests)),
             limits,
             spare: Arc::new(Semaphore::new(SPARE_PLACES)),
@@ -157,7 +154,7 @@ impl Gate {
     fn refusal(&self, rpc: Rpc, of_queue: &Status) -> Refusal {
         let wait = error_of(of_queue).and_then(|error| error.retry_hint()).unwrap_or(RETRY_AFTER);
         let refusal = status(&Error::exhausted(OVERLOADED).retry_after(wait));
-        let [requests, errors] = self.requests.refusals(rpc);
+        let [requests, errors] = self.auth.records.requests.refusals(rpc);
         let of_clients = Views::client_requests(rpc, Code::ResourceExhausted);
         Refusal {
             headers: refusal.into_http::<()>().into_parts().0.headers,
@@ -362,7 +359,9 @@ impl Gate {
 
     fn count(&self, record: &Record, status: Option<&Status>) {
         let (took, code) = (record.journal.total(), status.map_or(Code::Ok, Status::code));
-        self.requests.record(record.rpc, record.collection.get().map(Arc::as_ref), code, took);
+        let exists = |database: &str, name: &str| self.auth.has_collection(database, name);
+        let collection = record.collection.get().map(Arc::as_ref);
+        self.auth.records.requests.record((record.rpc, collection), (code, took), &exists);
         let took_us = took.as_micros();
         match status {
             Some(status) if is_ours(code) => {

@@ -50,6 +50,7 @@ pub use forward_header::{ForwardHeader, TOOK_US};
 pub use gate::{Answer, Gate, HEALTH_BYTES_MAX, HeldResponse};
 pub use peeked::Peeked;
 pub use record::{Records, SLOW_ENTRIES_MAX, SlowRequest, Tally, TraceQueue, Views};
+pub use requests::Requests;
 pub use rpc::{Requirement, Rpc};
 pub use shapes::{Content, Shape, Shapes};
 pub use trace::Trace;

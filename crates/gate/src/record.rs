@@ -10,6 +10,7 @@ pub use views::{SLOW_ENTRIES_MAX, SlowRequest, Tally, TraceQueue, Views};
 use crate::audit::Audit;
 use crate::ended::Attempt;
 use crate::forward_header::ForwardHeader;
+use crate::requests::Requests;
 use crate::rpc::{Effect, Rpc};
 use crate::trace::{Trace, mixed};
 use http::header::AUTHORIZATION;
@@ -35,6 +36,8 @@ pub struct Records {
     pub audit: Audit,
     /// The windows' tally, the slow requests and the traces.
     pub views: Views,
+    /// The counts and times of requests.
+    pub requests: Requests,
     clock: Arc<dyn Clock>,
     /// By RPC and phase. A series appears with its first value.
     phases: Vec<[OnceLock<Histogram>; Phase::ALL.len()]>,
@@ -100,6 +103,12 @@ pub struct Facts {
     pub(crate) is_shed: bool,
     /// How long after its start the deadline is.
     pub(crate) timeout: Option<std::time::Duration>,
+    /// Whether the caller has shown a cookie, and not the credentials that it stands for.
+    pub is_by_cookie: bool,
+    /// Whether it came as JSON over HTTP.
+    pub is_json: bool,
+    /// The header `tracestate`.
+    pub trace_state: Option<Box<HeaderValue>>,
     /// Whether a row rule applies.
     pub(crate) has_row_rule: bool,
     /// Whether a change of the catalogue is under way.
@@ -126,12 +135,26 @@ pub(crate) struct Demand {
     pub rule: Option<String>,
 }
 
+impl Facts {
+    fn of(headers: &HeaderMap) -> Self {
+        let is_grpc = |kind: &HeaderValue| kind.as_bytes().starts_with(b"application/grpc");
+        // W3C lets a longer one be dropped.
+        let state = headers.get("tracestate").filter(|state| state.len() <= 512);
+        Self {
+            is_json: !headers.get(http::header::CONTENT_TYPE).is_some_and(is_grpc),
+            trace_state: state.cloned().map(Box::new),
+            ..Self::default()
+        }
+    }
+}
+
 impl Records {
     /// Records that end in this audit log.
     pub fn new(config: &Config, audit: Audit, clock: Arc<dyn Clock>) -> Self {
         Self {
             audit,
             views: Views::new(config, Arc::clone(&clock)),
+            requests: Requests::new(config.metrics.max_collections),
             clock,
             phases: (0..Rpc::COUNT).map(|_| Default::default()).collect(),
             id_seed: RandomState::new().hash_one("request ids"),
@@ -161,7 +184,7 @@ impl Records {
                 .cloned(),
             principal: OnceLock::new(),
             collection: OnceLock::new(),
-            facts: Mutex::default(),
+            facts: Mutex::new(Facts::of(headers)),
             trace: Trace::of(headers, id),
             records: Arc::clone(self),
         }

@@ -1,25 +1,36 @@
 //! Requests by RPC and collection.
+//!
+//! They do not go through the recorder, which would keep the series of a dropped collection.
 
 use crate::rpc::Rpc;
-use metrics::{Counter, Histogram, counter, histogram};
+use metrics::Counter;
 use parking_lot::RwLock;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::fmt::Display;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 use tonic::Code;
 use vicinal_engine::Collection;
+use vicinal_observe::{REQUEST_BUCKETS, REQUEST_SECONDS, Scrape};
 use vicinal_transport::status::code_name;
 use vicinal_types::CollectionId;
-
-const REQUESTS: &str = "vicinal_requests_total";
-const ERRORS: &str = "vicinal_request_errors_total";
 
 /// The label shared by all collections beyond the limit.
 const OTHER: &str = "other";
 
+/// The codes of gRPC.
+const CODES: usize = 17;
+
+/// Says whether a database has a collection of a name.
+type Exists<'a> = &'a dyn Fn(&str, &str) -> bool;
+
+/// A database and a collection.
+type Name = (String, String);
+
 /// Counts requests. Only collections that exist become labels, and at most
 /// `collections_max` of those: clients cannot fill the memory with series.
-pub(crate) struct Requests {
+pub struct Requests {
     collections_max: usize,
     series: RwLock<Series>,
 }
@@ -28,14 +39,21 @@ pub(crate) struct Requests {
 /// insertion and never while another lock is taken.
 #[derive(Default)]
 struct Series {
+    all: BTreeMap<(&'static str, Name), Arc<Entry>>,
+    /// The same entries, for quick look-ups.
     by_key: HashMap<(Rpc, Option<CollectionId>), Arc<Entry>>,
-    names: HashSet<(String, String)>,
+    names: HashSet<Name>,
 }
 
+#[derive(Default)]
 struct Entry {
-    labels: [(&'static str, String); 3],
-    requests: Counter,
-    seconds: Histogram,
+    name: Name,
+    requests: Arc<AtomicU64>,
+    /// By code.
+    errors: [Arc<AtomicU64>; CODES],
+    /// The requests within each bucket of time, and the sum of their times.
+    buckets: [AtomicU64; REQUEST_BUCKETS.len() + 1],
+    nanos: AtomicU64,
 }
 
 impl Requests {
@@ -47,26 +65,50 @@ impl Requests {
     /// Counts an answered request.
     pub(crate) fn record(
         &self,
-        rpc: Rpc,
-        collection: Option<&Collection>,
-        code: Code,
-        took: Duration,
+        (rpc, collection): (Rpc, Option<&Collection>),
+        (code, took): (Code, Duration),
+        exists: Exists<'_>,
     ) {
-        let entry = self.entry(rpc, collection);
-        entry.requests.increment(1);
-        entry.seconds.record(took.as_secs_f64());
+        let (entry, seconds) = (self.entry(rpc, collection, exists), took.as_secs_f64());
+        entry.requests.fetch_add(1, Relaxed);
+        entry.buckets[REQUEST_BUCKETS.partition_point(|bound| *bound < seconds)]
+            .fetch_add(1, Relaxed);
+        entry.nanos.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(0), Relaxed);
         if code != Code::Ok {
-            entry.errors(code).increment(1);
+            entry.errors[code as usize].fetch_add(1, Relaxed);
         }
     }
 
     /// The counters of requests that are refused before their collection is known.
     pub(crate) fn refusals(&self, rpc: Rpc) -> [Counter; 2] {
-        let entry = self.entry(rpc, None);
-        [entry.requests.clone(), entry.errors(Code::ResourceExhausted)]
+        let entry = self.entry(rpc, None, &|_, _| true);
+        [&entry.requests, &entry.errors[Code::ResourceExhausted as usize]]
+            .map(|count| Counter::from_arc(Arc::clone(count)))
     }
 
-    fn entry(&self, rpc: Rpc, collection: Option<&Collection>) -> Arc<Entry> {
+    /// Adds the metrics of all requests so far.
+    pub fn scrape(&self, scrape: &mut Scrape) {
+        let all = self.series.read().all.clone();
+        for ((rpc, (database, name)), entry) in &all {
+            let labels: [(_, &dyn Display); 3] =
+                [("rpc", rpc), ("database", database), ("collection", name)];
+            scrape.count("vicinal_requests_total", &labels, entry.requests.load(Relaxed));
+            let counts = entry.buckets.each_ref().map(|count| count.load(Relaxed));
+            let seconds = Duration::from_nanos(entry.nanos.load(Relaxed)).as_secs_f64();
+            scrape.histogram(REQUEST_SECONDS, &labels, (&REQUEST_BUCKETS, &counts), seconds);
+            let errors = (0..).zip(&entry.errors).map(|(code, count)| (code, count.load(Relaxed)));
+            for (code, count) in errors.filter(|(_, count)| *count > 0) {
+                let ([rpc, database, name], code) = (labels, code_name(Code::from_i32(code)));
+                scrape.count(
+                    "vicinal_request_errors_total",
+                    &[rpc, database, name, ("code", &code)],
+                    count,
+                );
+            }
+        }
+    }
+
+    fn entry(&self, rpc: Rpc, collection: Option<&Collection>, exists: Exists<'_>) -> Arc<Entry> {
         let key = (rpc, collection.map(|collection| collection.id));
         if let Some(entry) = self.series.read().by_key.get(&key)
             && collection.is_none_or(|collection| entry.fits(collection))
@@ -74,8 +116,9 @@ impl Requests {
             return Arc::clone(entry);
         }
         let mut series = self.series.write();
-        let (database, name) = self.labels(&mut series, collection);
-        let entry = Arc::new(Entry::new(rpc, database, name));
+        let name = collection.map(|of| self.label(&mut series, of, exists)).unwrap_or_default();
+        let new = || Arc::new(Entry { name: name.clone(), ..Entry::default() });
+        let entry = Arc::clone(series.all.entry((rpc.name(), name.clone())).or_insert_with(new));
         // Dropped collections stay in the map. Clear it when it is far larger than the live
         // collections need; that costs only look-ups.
         if series.by_key.len() > 64 * (self.collections_max + 64) {
@@ -85,16 +128,16 @@ impl Requests {
         entry
     }
 
-    fn labels(&self, series: &mut Series, collection: Option<&Collection>) -> (String, String) {
-        let Some(collection) = collection else {
-            return (String::new(), String::new());
-        };
+    /// The labels of a collection. At the limit, names that are gone give up their series.
+    fn label(&self, series: &mut Series, collection: &Collection, exists: Exists<'_>) -> Name {
         let name = (collection.database.clone(), collection.spec.name.clone());
-        if series.names.contains(&name) {
-            return name;
-        }
-        if series.names.len() >= self.collections_max {
-            return (OTHER.to_owned(), OTHER.to_owned());
+        if series.names.len() >= self.collections_max && !series.names.contains(&name) {
+            let gone: HashSet<_> = series.names.extract_if(|of| !exists(&of.0, &of.1)).collect();
+            if gone.is_empty() {
+                return (OTHER.to_owned(), OTHER.to_owned());
+            }
+            series.all.retain(|(_, of), _| !gone.contains(of));
+            series.by_key.clear();
         }
         series.names.insert(name.clone());
         name
@@ -102,26 +145,11 @@ impl Requests {
 }
 
 impl Entry {
-    fn errors(&self, code: Code) -> Counter {
-        let [rpc, database, collection] = self.labels.clone();
-        counter!(ERRORS, &[rpc, database, collection, ("code", code_name(code).to_owned())])
-    }
-
     /// Whether the labels still hold for a collection, which may have been renamed.
     fn fits(&self, collection: &Collection) -> bool {
-        let [_, (_, database), (_, name)] = &self.labels;
+        let (database, name) = &self.name;
         (*database == collection.database && *name == collection.spec.name)
             || (database == OTHER && name == OTHER)
-    }
-
-    fn new(rpc: Rpc, database: String, collection: String) -> Self {
-        let labels =
-            [("rpc", rpc.name().to_owned()), ("database", database), ("collection", collection)];
-        Self {
-            requests: counter!(REQUESTS, &labels),
-            seconds: histogram!(vicinal_observe::REQUEST_SECONDS, &labels),
-            labels,
-        }
     }
 }
 
@@ -161,27 +189,37 @@ mod tests {
     fn collections_beyond_the_limit_share_a_label() {
         let requests = Requests::new(2);
         let rpc = Rpc::of("/vicinal.v1.Search/Search");
-        let label = |id| requests.entry(rpc, Some(&collection(id))).labels[2].1.clone();
+        let label = |id| requests.entry(rpc, Some(&collection(id)), &|_, _| true).name.1.clone();
         assert_eq!([label(1), label(2), label(3), label(1)], ["c1", "c2", "other", "c1"]);
-        assert_eq!(requests.entry(rpc, None).labels[2].1, "");
+        assert_eq!(requests.entry(rpc, None, &|_, _| true).name.1, "");
     }
 
     #[test]
     fn a_renamed_collection_is_counted_under_its_new_name() {
         let (requests, rpc) = (Requests::new(2), Rpc::of("/vicinal.v1.Search/Search"));
         let mut renamed = collection(1);
-        assert_eq!(requests.entry(rpc, Some(&renamed)).labels[2].1, "c1");
+        assert_eq!(requests.entry(rpc, Some(&renamed), &|_, _| true).name.1, "c1");
         renamed.spec.name = "new".to_owned();
-        assert_eq!(requests.entry(rpc, Some(&renamed)).labels[2].1, "new");
+        assert_eq!(requests.entry(rpc, Some(&renamed), &|_, _| true).name.1, "new");
     }
 
     #[test]
-    fn endless_churn_of_collections_does_not_fill_the_memory() {
+    fn dropped_collections_give_up_their_labels_and_their_memory() {
         let requests = Requests::new(2);
         let rpc = Rpc::of("/vicinal.v1.Search/Search");
         for id in 0..10_000 {
-            requests.record(rpc, Some(&collection(id)), Code::Ok, Duration::ZERO);
+            let exists = |_: &str, name: &str| name == "c0" || name == format!("c{id}");
+            requests.record((rpc, Some(&collection(id))), (Code::Ok, Duration::ZERO), &exists);
         }
+        let (mut scrape, mut text) = (Scrape::default(), String::new());
+        requests.scrape(&mut scrape);
+        scrape.write(&mut text);
+        let counted =
+            Vec::from_iter(text.lines().filter(|of| of.starts_with("vicinal_requests_total")));
+        assert!(
+            counted.len() == 2 && counted[1].ends_with(r#"collection="c9999"} 1"#),
+            "{counted:?}"
+        );
         assert!(requests.series.read().by_key.len() < 5_000);
     }
 }

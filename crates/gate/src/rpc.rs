@@ -200,6 +200,12 @@ impl Rpc {
 
     /// Finds the route of a path on the HTTP port.
     pub fn route(path: &str) -> Self {
+        // Collectors of profiles ask for Go's paths.
+        let path = match path {
+            "/debug/pprof/profile" => "/debug/cpu",
+            "/debug/pprof/heap" => "/debug/heap",
+            other => other,
+        };
         let mut routes = (Self::HEALTHZ.0..Self::FIRST_OF_OURS).map(Self);
         routes.find(|route| route.name() == path).unwrap_or(Self::UNKNOWN)
     }

@@ -58,7 +58,7 @@ interface Verbs {
   delete: { deleted: number; copies?: Plain.Copies };
   drop_tenant: Verbs["delete"];
   tenants: { tenants: Tenant[]; next: string | null };
-  get: { rows: Row[]; types: Types };
+  get: { rows: Row[]; types: Types; versions?: string[] };
   scroll: { rows: Row[]; types: Types; next: string | null };
   count: { count: number };
   aggregate: { groups: Record<string, unknown>[]; group_count: number };

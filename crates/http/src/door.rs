@@ -151,7 +151,9 @@ impl HttpDoor {
                 let text = reply::aside(usize::MAX, openapi::text);
                 return Ok(reply::compressed("application/json", text, accepts_gzip));
             }
-            (Way::Session, _) if method == Method::DELETE => return Ok(session::end(self.has_tls)),
+            (Way::Session, _) if method == Method::DELETE => {
+                return Ok(session::end(passage, request, remote, self.has_tls).await);
+            }
             (Way::Session, _) => session::errand(passage, &request, self.has_tls),
             (Way::Sample, _) => self.samples.errand(),
             (Way::Mcp, Some(mcp)) => return Ok(mcp.answer(request, remote).await),
@@ -212,6 +214,8 @@ fn check_content(request: &Request<Body>) -> Result<()> {
     }
     Err(Error::invalid(if kind.starts_with("application/grpc") {
         "this is the HTTP port; gRPC is served on server.address".to_owned()
+    } else if kind == "application/proto" || kind.starts_with("application/connect+") {
+        "clients of Connect are answered with JSON only; give Go's the option `connect.WithProtoJSON()`, or use gRPC".to_owned()
     } else {
         format!(
             "the content type is {:?}; send `content-type: application/json`, as curl does with --json",

@@ -4,11 +4,13 @@ use crate::messages;
 use crate::passage::{Errand, Passage};
 use crate::reply::{self, Body, Reply, Response};
 use http::header::{AUTHORIZATION, COOKIE, ORIGIN, SET_COOKIE};
-use http::{HeaderMap, HeaderValue, Method, Request};
+use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
 use prost::Message as _;
 use std::sync::Arc;
-use vicinal_access::COOKIE_LIFE;
+use vicinal_access::{COOKIE_LIFE, Caller};
 use vicinal_api::v1;
+use vicinal_gate::Auth;
+use vicinal_transport::Remote;
 
 pub(crate) const PATH: &str = "/v1/session";
 
@@ -53,9 +55,31 @@ pub(crate) fn errand(passage: &Passage, request: &Request<Body>, has_tls: bool) 
     })
 }
 
-/// Has the browser forget the cookie, whether or not it still counts.
-pub(crate) fn end(has_tls: bool) -> Response {
+/// Ends the request's cookie on all nodes, and has the browser forget it.
+pub(crate) async fn end(
+    passage: &Passage,
+    request: Request<Body>,
+    remote: Arc<Remote>,
+    has_tls: bool,
+) -> Response {
     let mut response = reply::json("{}\n");
+    if let Some(cookie) = request.headers().get(AUTHORIZATION).and_then(Auth::own_cookie) {
+        let service = Arc::clone(&passage.handlers.service);
+        let errand = Errand::signed_in(move |call, _| {
+            Ok(Box::pin(async move {
+                // An open server has not checked it.
+                if !matches!(call.principal().caller(), Caller::Anybody) {
+                    service.sign_out(&call, cookie).await?;
+                }
+                Ok(Reply::of(&serde_json::json!({})))
+            }))
+        });
+        let answer = passage.pass(errand, request, remote).await;
+        // The cookie has ended already, or the feature level is too low to note that.
+        if ![StatusCode::UNAUTHORIZED, StatusCode::BAD_REQUEST].contains(&answer.status()) {
+            response = answer;
+        }
+    }
     response.headers_mut().insert(SET_COOKIE, set_cookie("", 0, has_tls));
     response
 }

@@ -100,14 +100,15 @@ pub(crate) static ROUTES: &[Route] = routes! {
     writes::insert(rows: writes::Rows, writing: Writing) -> writes::Inserted;
     /// Adds rows, or replaces the whole rows of the same ids.
     POST Verb "Rows.Upsert"
-    writes::upsert(rows: writes::Rows, how: writes::Upsert, writing: Writing) -> writes::Upserted;
+    writes::upsert(rows: writes::Rows, how: writes::Upsert, expected: writes::Expected, writing: Writing)
+        -> writes::Upserted;
     /// Sets some columns of the given rows, or of all that pass a filter.
     POST Verb "Rows.Update"
-    writes::update(update: writes::Update, keyed: Keyed, filtered: Filtered, writing: Writing)
+    writes::update(update: writes::Update, keyed: Keyed, filtered: Filtered, expected: writes::Expected, writing: Writing)
         -> writes::Updated;
     /// Deletes rows by their ids or by a filter.
     POST Verb "Rows.Delete"
-    writes::delete(delete: writes::Delete, keyed: Keyed, filtered: Filtered, writing: Writing)
+    writes::delete(delete: writes::Delete, keyed: Keyed, filtered: Filtered, expected: writes::Expected, writing: Writing)
         -> writes::Deleted;
     /// Seals the growing segments.
     POST Verb "Rows.Flush"

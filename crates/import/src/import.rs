@@ -155,7 +155,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         wait_indexed: args.wait_indexed,
     };
     block_on(async {
-        let client = args.target.connection.connect().await?;
+        let client = args.target.connection.connect_for_load().await?;
         if args.append {
             options.numbering = Some(row_rule::appending(&client, &args.target).await?);
         }

@@ -5,7 +5,9 @@ use base64::prelude::BASE64_STANDARD;
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_types::limits::{DIM_MAX, MODEL_ELEMENT_BYTES_MAX};
 
 /// Bytes of an answer beside its vectors, and of the part of an error that is read.
@@ -28,6 +30,8 @@ pub(crate) struct Answer {
     /// In the order of the texts.
     pub(crate) vectors: Vec<Vector>,
     pub(crate) tokens: u64,
+    /// A hash of the name that the answer gives its model.
+    pub(crate) model: u64,
 }
 
 #[derive(Deserialize)]
@@ -36,6 +40,8 @@ struct Body<'a> {
     data: Vec<Item<'a>>,
     #[serde(borrow)]
     usage: Option<&'a RawValue>,
+    #[serde(borrow)]
+    model: Option<&'a RawValue>,
 }
 
 #[derive(Deserialize)]
@@ -61,7 +67,7 @@ impl Shape {
 
     /// Reads an answer, or says what it has instead.
     pub(crate) fn read(self, body: &[u8]) -> Result<Answer, String> {
-        let Body { data, usage } =
+        let Body { data, usage, model } =
             serde_json::from_slice(body).map_err(|_| "no JSON with a list of embeddings")?;
         if data.len() != self.count {
             return Err(format!("{} vectors for {} texts", data.len(), self.count));
@@ -74,7 +80,8 @@ impl Shape {
         }
         let usage = usage.and_then(|usage| serde_json::from_str::<Usage>(usage.get()).ok());
         let tokens = usage.map_or(0, |usage| usage.total_tokens);
-        Ok(Answer { vectors: vectors.into_iter().flatten().collect(), tokens })
+        let model = BuildHasherDefault::<DefaultHasher>::new().hash_one(model.map(RawValue::get));
+        Ok(Answer { vectors: vectors.into_iter().flatten().collect(), tokens, model })
     }
 
     fn vector(self, embedding: &RawValue) -> Result<Vector, String> {
@@ -105,10 +112,26 @@ fn unpacked(json: &str) -> Option<Vec<f32>> {
 
 /// The sentence in the body of an error, wherever its provider puts it.
 pub(crate) fn sentence(body: &[u8]) -> String {
-    let json: Value = serde_json::from_slice(body).unwrap_or_default();
+    let json = error_json(body);
     let places = ["/error/message", "/error", "/message", "/detail", "/detail/0/msg"];
     let found = places.into_iter().find_map(|place| json.pointer(place)?.as_str());
     found.map_or_else(|| String::from_utf8_lossy(body).into_owned(), str::to_owned)
+}
+
+/// The wait that Google asks for in the details of an error, as in `"retryDelay": "37.5s"`.
+pub(crate) fn retry_delay(body: &[u8]) -> Option<Duration> {
+    let json = error_json(body);
+    let mut details = json.pointer("/error/details")?.as_array()?.iter();
+    let delay = details.find_map(|detail| detail.get("retryDelay")?.as_str())?;
+    let delay = Duration::try_from_secs_f64(delay.strip_suffix('s')?.parse().ok()?).ok()?;
+    // It is rounded down to whole seconds.
+    Some(delay.saturating_add(Duration::from_secs(1)))
+}
+
+/// Gemini puts its error into a list.
+fn error_json(body: &[u8]) -> Value {
+    let mut json: Value = serde_json::from_slice(body).unwrap_or_default();
+    json.get_mut(0).map(Value::take).unwrap_or(json)
 }
 
 #[cfg(test)]
@@ -159,6 +182,7 @@ mod tests {
             r#"{"error":"no","error_type":"Validation"}"#,
             r#"{"object":"error","message":"no"}"#,
             r#"{"detail":[{"msg":"no"}]}"#,
+            r#"[{"error":{"code":400,"message":"no"}}]"#,
             "no",
         ] {
             assert_eq!(sentence(body.as_bytes()), "no");

@@ -1,10 +1,10 @@
 //! One call over HTTP.
 
-use crate::answer::{Answer, ENVELOPE_BYTES_MAX, Shape, sentence};
+use crate::answer::{Answer, ENVELOPE_BYTES_MAX, Shape, retry_delay, sentence};
 use crate::key::Key;
 use parking_lot::Mutex;
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName};
-use reqwest::{Certificate, Client, Response, StatusCode, Url, redirect};
+use reqwest::{Certificate, Client, Proxy, Response, StatusCode, Url, redirect};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
@@ -16,6 +16,18 @@ const INLINE_BYTES_MAX: usize = 64 * 1024;
 
 /// llama.cpp says this with the status 500, about a text of too many tokens.
 const TOO_LARGE: &str = "too large to process";
+
+/// OpenAI answers 429 also to a call that is above the limit of a minute, and without credit.
+const ABOVE_LIMIT: &str = "Request too large";
+const NO_CREDIT: &[u8] = b"insufficient_quota";
+
+/// Whether a failure may repeat the endpoint's words. They may quote a text of the call.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Quoting {
+    Words,
+    /// For a call with the texts of several callers.
+    StatusOnly,
+}
 
 /// The way to a model.
 pub(crate) struct Endpoint {
@@ -55,6 +67,11 @@ impl Endpoint {
             .no_proxy()
             .redirect(redirect::Policy::none())
             .user_agent(concat!("vicinal/", env!("CARGO_PKG_VERSION")));
+        if !config.proxy.is_empty() {
+            let proxy =
+                Proxy::all(&config.proxy).map_err(|_| wrong("proxy", "is no URL".to_owned()))?;
+            client = client.proxy(proxy);
+        }
         if !config.ca_file.as_os_str().is_empty() {
             let pem = std::fs::read(&config.ca_file)
                 .map_err(|error| wrong("ca_file", format!("cannot be read: {error}")))?;
@@ -62,7 +79,7 @@ impl Endpoint {
             let all =
                 all.ok_or_else(|| wrong("ca_file", "has no certificate in PEM".to_owned()))?;
             client = client.tls_certs_only(all);
-        } else if url.scheme() == "http" {
+        } else if url.scheme() == "http" && !config.proxy.starts_with("https") {
             // Otherwise the system must have authorities, which a small image lacks.
             client = client.tls_certs_only([]);
         }
@@ -74,8 +91,13 @@ impl Endpoint {
     }
 
     /// Sends JSON, and reads the vectors. The caller limits the time.
-    pub(crate) async fn call(&self, body: Vec<u8>, shape: Shape) -> Result<Answer, Failure> {
-        let key = Arc::clone(&self.key.lock());
+    pub(crate) async fn call(
+        &self,
+        body: Vec<u8>,
+        shape: Shape,
+        quoting: Quoting,
+    ) -> Result<Answer, Failure> {
+        let key = self.key();
         let mut request =
             self.client.post(self.url.clone()).header(CONTENT_TYPE, "application/json").body(body);
         if let Some(value) = key.header(&self.key_header) {
@@ -86,7 +108,7 @@ impl Endpoint {
         };
         let response = request.send().await.map_err(|error| broken("is not reached", error))?;
         if !response.status().is_success() {
-            return Err(self.failure(response, &key).await);
+            return Err(self.failure(response, &key, quoting).await);
         }
         let max = shape.bytes_max();
         let body = start_of(response, max).await.map_err(|error| broken("broke off", error))?;
@@ -100,7 +122,12 @@ impl Endpoint {
         answer.map_err(|what| Failure::Wrong(format!("answered with {what}")))
     }
 
-    async fn failure(&self, response: Response, key: &Key) -> Failure {
+    /// The key that calls get now.
+    pub(crate) fn key(&self) -> Arc<Key> {
+        Arc::clone(&self.key.lock())
+    }
+
+    async fn failure(&self, response: Response, key: &Key, quoting: Quoting) -> Failure {
         let (status, wait) = (response.status(), self.wait_of(response.headers()));
         if status.is_redirection() {
             return Failure::Wrong(format!(
@@ -120,18 +147,27 @@ impl Endpoint {
         // The status says enough if the body breaks off.
         let body = start_of(response, ENVELOPE_BYTES_MAX).await.unwrap_or_default();
         let said = key.quote(&sentence(&body));
-        let reason = format!("answered {status}{}{said}", if said.is_empty() { "" } else { ": " });
+        let reason = match quoting == Quoting::StatusOnly || said.is_empty() {
+            true => format!("answered {status}"),
+            false => format!("answered {status}: {said}"),
+        };
+        let wait = wait.or_else(|| retry_delay(&body));
         match status.as_u16() {
             400 | 413 | 422 => Failure::Refused(reason),
             500 if said.contains(TOO_LARGE) => Failure::Refused(reason),
+            429 if said.starts_with(ABOVE_LIMIT) => Failure::Refused(reason),
+            429 if body.windows(NO_CREDIT.len()).any(|of| of == NO_CREDIT) => {
+                Failure::Wrong(reason)
+            }
             429 => Failure::Limited(reason, wait),
-            408 | 500.. => Failure::Down(reason, wait),
+            // text-embeddings-inference answers 424 when its backend fails.
+            408 | 424 | 500.. => Failure::Down(reason, wait),
             _ => Failure::Wrong(reason),
         }
     }
 
     /// Reads the key's file again, and says whether it has another key than the refused one.
-    async fn renew_key(&self, refused: &Key) -> bool {
+    pub(crate) async fn renew_key(&self, refused: &Key) -> bool {
         let path = self.key_file.clone();
         match tokio::task::spawn_blocking(move || Key::read(&path)).await {
             Ok(Ok(key)) if key != *refused => {

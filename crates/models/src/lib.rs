@@ -5,17 +5,20 @@
 //! reads its body.
 //!
 //! # Invariants
-//! * Only an address of the configuration is called. No redirect is followed, and no proxy is used.
+//! * Only an address of the configuration is called. No redirect is followed, and only its own proxy is used.
 //! * A key goes into one header and nowhere else. Whatever an endpoint says passes `Key::quote`.
 //! * A vector that is handed out has the asked dimension, is finite, and is not all zeros.
+//! * It comes from a model that gives the job's fingerprint, as far as the last probe tells.
 //! * Every wait and every answer has a bound.
 
 mod answer;
 mod endpoint;
+mod fingerprint;
 mod key;
 mod model;
 mod models;
 
 pub use answer::Vector;
-pub use model::{Embedded, Job, Model, Refusals};
+pub use fingerprint::PROBE_TEXT;
+pub use model::{Embedded, Job, Model, Receipt, Refusals};
 pub use models::{Models, Room};

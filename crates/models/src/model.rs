@@ -1,41 +1,52 @@
-//! Cuts texts into calls, and limits, repeats and caches them.
+//! Cuts texts into calls, and caches their vectors.
 
-use crate::answer::{Shape, Vector};
-use crate::endpoint::{Endpoint, Failure};
+mod calls;
+mod identity;
+mod sharing;
+
+use crate::answer::Vector;
+use crate::endpoint::{Endpoint, Quoting};
+use calls::Lane;
+use identity::Identity;
+use moka::policy::EvictionPolicy;
 use moka::sync::Cache;
-use parking_lot::Mutex;
-use serde_json::Value;
+use sharing::Queue;
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::Instant;
 use vicinal_config::{ConfigError, ModelConfig};
-use vicinal_types::{Clock, Error, Result};
+use vicinal_types::limits::EMBEDDED_BYTES_MAX;
+use vicinal_types::{Clock, Error, ErrorKind, Result};
 
-/// The pause after the first failure, unless the endpoint names one. Each further one is four times
-/// as long.
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
+/// Searches have so many times the calls of rows, unless the settings say how many.
+const QUERY_CALLS_FACTOR: usize = 8;
 
-/// The longest pause. A wrong `Retry-After` must not stop a model for days.
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// The vectors of rows that are not written yet are kept up to this size, and for this time.
+const PAID_BYTES_MAX: u64 = 2 * EMBEDDED_BYTES_MAX as u64;
+const PAID_TIME: Duration = Duration::from_secs(3_600);
+
+/// A circle, and a text with its prefix.
+type CacheKey = (String, String);
 
 /// A model of the configuration.
 pub struct Model {
     name: String,
     config: ModelConfig,
     endpoint: Endpoint,
-    /// The calls for rows. Searches have their own, so that they never wait behind an import.
-    row_calls: Semaphore,
-    query_calls: Semaphore,
-    /// The calls for rows that have succeeded.
-    row_answers: AtomicU64,
-    /// Guards the time until which the endpoint has asked to be left alone. Rank: a leaf.
-    quiet_until: Mutex<Instant>,
-    /// The vectors of searches, by their circle and their text with its prefix.
-    cache: Cache<(String, String), Vector>,
+    clock: Arc<dyn Clock>,
+    /// Searches have their own calls and pauses, so that they never wait behind an import.
+    rows: Lane,
+    queries: Lane,
+    /// The texts of searches that wait for a call.
+    waiting: Queue,
+    identity: Identity,
+    /// The vectors of searches.
+    cache: Cache<CacheKey, Vector>,
+    /// The vectors of rows until they are written, so that a repeated request pays for none twice.
+    paid: Cache<CacheKey, Vector>,
 }
 
 /// Some texts for one column.
@@ -49,7 +60,16 @@ pub struct Job<'a> {
     pub dim: usize,
     /// What is left of the request's time. No pause is begun that would outlast it.
     pub time_left: Duration,
+    /// Only jobs of the same circle share vectors, so that no caller learns from the time what others
+    /// have sent.
+    pub circle: &'a str,
+    /// The column's fingerprint; empty if it has none.
+    pub fingerprint: &'a str,
 }
+
+/// The texts whose vectors a model keeps for a repetition of their request.
+#[must_use]
+pub struct Receipt(Arc<Model>, Vec<CacheKey>);
 
 /// What follows a text that the model refuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,19 +91,25 @@ pub struct Embedded {
     pub cached: usize,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Side {
     Rows,
     Queries,
 }
 
 /// What the calls of one job share.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct Terms {
     side: Side,
+    /// The side whose fields the calls have.
+    fields: Side,
     dim: Option<usize>,
     refusals: Refusals,
-    deadline: Option<Instant>,
+    quoting: Quoting,
+    /// No attempt but the first begins after this time.
+    last_start: Option<Instant>,
+    /// For rows: their circle. Each call that is under way has a sender, by which its job waits for it.
+    payer: Option<(Arc<str>, mpsc::Sender<()>)>,
 }
 
 /// A text as it is sent, with its number among the different ones of its job.
@@ -103,13 +129,20 @@ impl Model {
             let bytes = circle.len() + text.len() + size_of_val(&**vector) + 256;
             u32::try_from(bytes).unwrap_or(u32::MAX)
         };
+        let query_calls = match config.max_query_calls {
+            0 => QUERY_CALLS_FACTOR * config.max_calls,
+            calls => calls,
+        };
+        let paid = Cache::builder().max_capacity(PAID_BYTES_MAX).weigher(weigh);
         Ok(Self {
             name: name.to_owned(),
-            endpoint: Endpoint::new(config, clock)?,
-            row_calls: Semaphore::new(config.max_calls),
-            query_calls: Semaphore::new(config.max_calls),
-            row_answers: AtomicU64::new(0),
-            quiet_until: Mutex::new(Instant::now()),
+            endpoint: Endpoint::new(config, Arc::clone(&clock))?,
+            clock,
+            rows: Lane::new(config.max_calls),
+            queries: Lane::new(query_calls),
+            waiting: Queue::default(),
+            identity: Identity::default(),
+            paid: paid.time_to_idle(PAID_TIME).eviction_policy(EvictionPolicy::lru()).build(),
             cache: Cache::builder().max_capacity(config.cache_bytes).weigher(weigh).build(),
             config: config.clone(),
         })
@@ -126,43 +159,55 @@ impl Model {
     }
 
     pub(crate) fn cache_bytes(&self) -> u64 {
-        self.cache.weighted_size()
+        self.paid.run_pending_tasks();
+        self.cache.weighted_size() + self.paid.weighted_size()
     }
 
-    /// Embeds the texts of rows.
+    /// Embeds the texts of rows. Settle the receipt once they are written.
     ///
     /// # Errors
-    /// `Exhausted` if the model is busy or limits its rate, and otherwise `Unavailable`.
-    pub async fn rows(self: &Arc<Self>, job: Job<'_>, refusals: Refusals) -> Result<Embedded> {
-        self.embed(job, Terms::new(Side::Rows, job, refusals), None).await
+    /// `Exhausted` if the model is busy or limits its rate, and otherwise `Unavailable`, also if it is
+    /// another model than the column's. Each begins with "model `NAME`". It has a time to wait if the
+    /// same job may succeed later.
+    pub async fn rows(
+        self: &Arc<Self>,
+        job: Job<'_>,
+        refusals: Refusals,
+    ) -> Result<(Embedded, Receipt)> {
+        let (calling, mut called) = mpsc::channel(1);
+        let payer = Some((job.circle.into(), calling));
+        let terms = Terms { refusals, payer, ..Terms::new(Side::Rows, job.time_left) };
+        let embedded = self.embed(job, terms).await;
+        if embedded.as_ref().is_err_and(|error| error.kind() == ErrorKind::Exhausted) {
+            // The repetition must find what the other calls have got.
+            called.recv().await;
+        }
+        let key = |text: &&str| (job.circle.to_owned(), [job.prefix, self.cut(text)].concat());
+        Ok((embedded?, Receipt(Arc::clone(self), job.texts.iter().map(key).collect())))
     }
 
-    /// Embeds the texts of searches. Only searches of the same `circle` share cached vectors, so that
-    /// no caller learns from the time what others have asked.
+    /// Embeds the texts of searches.
     ///
     /// # Errors
-    /// Those of [`rows`](Self::rows).
-    pub async fn queries(self: &Arc<Self>, job: Job<'_>, circle: &str) -> Result<Embedded> {
-        let circle = (self.config.cache_bytes > 0).then_some(circle);
-        self.embed(job, Terms::new(Side::Queries, job, Refusals::Stop), circle).await
+    /// Those of [`rows`](Self::rows). One that is `Unavailable` has no time to wait.
+    pub async fn queries(self: &Arc<Self>, job: Job<'_>) -> Result<Embedded> {
+        let embedded = self.embed(job, Terms::new(Side::Queries, job.time_left)).await;
+        embedded.map_err(|error| match error.kind() == ErrorKind::Unavailable {
+            true => Error::unavailable(error.message()),
+            false => error,
+        })
     }
 
     /// Asks the model how many dimensions its vectors have.
     ///
     /// # Errors
     /// Those of [`rows`](Self::rows).
-    pub async fn dim(&self) -> Result<usize> {
-        let terms = Terms { side: Side::Rows, dim: None, refusals: Refusals::Stop, deadline: None };
-        let vectors = self.attempts(terms, &[(0, "dimension".to_owned())]).await?;
-        Ok(vectors.map_err(Error::unavailable)?[0].len())
+    pub async fn dim(self: &Arc<Self>) -> Result<usize> {
+        Ok(self.probe(&Terms::new(Side::Rows, Duration::MAX)).await?.len())
     }
 
-    async fn embed(
-        self: &Arc<Self>,
-        job: Job<'_>,
-        terms: Terms,
-        circle: Option<&str>,
-    ) -> Result<Embedded> {
+    async fn embed(self: &Arc<Self>, job: Job<'_>, terms: Terms) -> Result<Embedded> {
+        let terms = Terms { dim: Some(job.dim), ..terms };
         // Equal texts are sent once.
         let (mut numbers, mut texts) = (HashMap::new(), Vec::new());
         let mut number_of = |text| {
@@ -173,21 +218,34 @@ impl Model {
         };
         let places: Vec<usize> = job.texts.iter().map(|text| number_of(self.cut(text))).collect();
         let sent = |number: usize| [job.prefix, texts[number]].concat();
-        let key = |number| circle.map(|circle| (circle.to_owned(), sent(number)));
-        let known = |number| self.cache.get(&key(number)?).filter(|of| of.len() == job.dim);
+        let key = |number| (job.circle.to_owned(), sent(number));
+        let cache = if terms.side == Side::Rows { &self.paid } else { &self.cache };
+        let known = |number| cache.get(&key(number)).filter(|of| of.len() == job.dim);
         let mut vectors: Vec<_> = (0..texts.len()).map(known).collect();
+        if terms.side == Side::Rows || vectors.contains(&None) {
+            self.check_identity(&terms, job.fingerprint).await?;
+            // Another model has emptied the caches.
+            vectors = (0..texts.len()).map(known).collect();
+        }
         let cached = places.iter().filter(|number| vectors[**number].is_some()).count();
-        if cached > 0 {
+        if cached > 0 && terms.side == Side::Queries {
             metrics::counter!("vicinal_model_cache_hits_total", "model" => self.name.clone())
                 .increment(cached as u64);
         }
         let lacking = Vec::from_iter((0..texts.len()).filter(|number| vectors[*number].is_none()));
+        let outcomes = match terms.side {
+            Side::Rows => self.call_for_all(&terms, &lacking, &sent).await?,
+            Side::Queries => self.share_calls(&terms, &lacking, &sent).await?,
+        };
+        if !lacking.is_empty() {
+            self.check_identity(&terms, job.fingerprint).await?;
+        }
         let mut reasons = HashMap::new();
-        for (number, outcome) in self.call_for_all(terms, &lacking, &sent).await? {
+        for (number, outcome) in outcomes {
             match outcome {
                 Ok(vector) => {
-                    if let Some(key) = key(number) {
-                        self.cache.insert(key, Arc::clone(&vector));
+                    if terms.side == Side::Queries && self.config.cache_bytes > 0 {
+                        self.cache.insert(key(number), Arc::clone(&vector));
                     }
                     vectors[number] = Some(vector);
                 }
@@ -215,16 +273,16 @@ impl Model {
     /// Sends the texts of these numbers in batches, several at a time.
     async fn call_for_all(
         self: &Arc<Self>,
-        terms: Terms,
+        terms: &Terms,
         numbers: &[usize],
         sent: &(dyn Fn(usize) -> String + Sync),
     ) -> Result<Vec<Outcome>> {
-        let ModelConfig { batch_texts, batch_bytes, max_calls, .. } = self.config;
+        let ModelConfig { batch_bytes, max_calls, .. } = self.config;
         let (mut running, mut outcomes, mut next) = (JoinSet::new(), Vec::new(), 0);
         loop {
             while running.len() < max_calls && next < numbers.len() {
                 let (mut batch, mut bytes) = (Vec::new(), 0);
-                for &number in numbers[next..].iter().take(batch_texts) {
+                for &number in numbers[next..].iter().take(self.batch_texts(terms.side)) {
                     let text = sent(number);
                     bytes += text.len();
                     if bytes > batch_bytes && !batch.is_empty() {
@@ -233,10 +291,13 @@ impl Model {
                     batch.push((number, text));
                 }
                 next += batch.len();
-                let model = Arc::clone(self);
-                running.spawn(async move { model.halving(terms, &batch).await });
+                let (model, terms) = (Arc::clone(self), terms.clone());
+                running.spawn(async move {
+                    let _turn = model.turn(terms.side).await?;
+                    model.halving(&terms, &batch).await
+                });
             }
-            // Dropping the set ends the other calls.
+            // Dropping the set ends the other batches. Calls that are under way go on.
             let some = match running.join_next().await {
                 None => return Ok(outcomes),
                 Some(Ok(some)) => some?,
@@ -252,137 +313,20 @@ impl Model {
             }
         }
     }
+}
 
-    /// Sends a batch, and its halves if it is refused. That meets an endpoint's limits on a call, and
-    /// finds the text that it does not take.
-    async fn halving(&self, terms: Terms, batch: &[Numbered]) -> Result<Vec<Outcome>> {
-        let (mut waiting, mut outcomes) = (vec![batch], Vec::new());
-        while let Some(part) = waiting.pop() {
-            match (self.attempts(terms, part).await?, part) {
-                (Ok(vectors), _) => {
-                    outcomes.extend(part.iter().zip(vectors).map(|(of, it)| (of.0, Ok(it))));
-                }
-                (Err(reason), [(number, _)]) => {
-                    outcomes.push((*number, Err(reason)));
-                    if terms.refusals == Refusals::Stop {
-                        break;
-                    }
-                }
-                (Err(_), _) => {
-                    let (first, second) = part.split_at(part.len() / 2);
-                    waiting.extend([second, first]);
-                }
-            }
-        }
-        Ok(outcomes)
-    }
-
-    /// Makes one call, and repeats it while that may help. The inner error is a refusal.
-    async fn attempts(
-        &self,
-        terms: Terms,
-        texts: &[Numbered],
-    ) -> Result<Result<Vec<Vector>, String>> {
-        let ModelConfig { attempts, patience_ms, .. } = self.config;
-        let _turn = self.turn(terms.side).await?;
-        let end = Instant::now() + Duration::from_millis(patience_ms);
-        let last_start = terms.deadline.map_or(end, |deadline| deadline.min(end));
-        let said = |what: &str| format!("model `{}` {what}", self.name);
-        let (mut attempt, mut pause) = (1, FIRST_PAUSE);
-        loop {
-            let (until, now) = (*self.quiet_until.lock(), Instant::now());
-            if until > now.max(last_start) {
-                let error = Error::exhausted(said("has asked for a pause; try again later"));
-                return Err(error.retry_after(until - now));
-            } else if until > now {
-                sleep_until(until).await;
-            }
-            let (error, asked) = match self.call(terms, texts).await {
-                Ok(vectors) => return Ok(Ok(vectors)),
-                Err(Failure::Refused(what)) => return Ok(Err(said(&what))),
-                Err(Failure::Wrong(what)) => return Err(Error::unavailable(said(&what))),
-                Err(Failure::Limited(what, asked)) => (Error::exhausted(said(&what)), asked),
-                Err(Failure::Down(what, asked)) => (Error::unavailable(said(&what)), asked),
-            };
-            let wait = asked.unwrap_or(pause).min(PAUSE_MAX);
-            let next = Instant::now() + wait;
-            if asked.is_some() {
-                let mut until = self.quiet_until.lock();
-                *until = next.max(*until);
-            }
-            if attempt == attempts || next > last_start {
-                return Err(error.retry_after(wait));
-            }
-            sleep_until(next).await;
-            (attempt, pause) = (attempt + 1, (pause * 4).min(PAUSE_MAX));
-        }
-    }
-
-    /// Waits for a free call. A search waits as long as a call may take. Rows keep their place for as
-    /// long as those before them are answered, since an import to a slow model is no failure.
-    async fn turn(&self, side: Side) -> Result<SemaphorePermit<'_>> {
-        let (calls, ms) = match side {
-            Side::Rows => (&self.row_calls, self.config.timeout_ms),
-            Side::Queries => (&self.query_calls, self.config.query_timeout_ms),
-        };
-        let mut waiting = std::pin::pin!(calls.acquire());
-        loop {
-            let before = self.row_answers.load(Ordering::Relaxed);
-            if let Ok(turn) = timeout(Duration::from_millis(ms), &mut waiting).await {
-                return Ok(turn.expect("the semaphore is never closed"));
-            }
-            if matches!(side, Side::Queries) || self.row_answers.load(Ordering::Relaxed) == before {
-                return Err(Error::exhausted(format!(
-                    "model `{}` has had no free call for {ms} ms; try again later",
-                    self.name
-                )));
-            }
-        }
-    }
-
-    /// Makes one call, and counts it.
-    async fn call(&self, terms: Terms, texts: &[Numbered]) -> Result<Vec<Vector>, Failure> {
-        let ModelConfig { model, fields, query_fields, row_fields, .. } = &self.config;
-        let (of, own_fields, (setting, ms)) = match terms.side {
-            Side::Rows => ("rows", row_fields, ("timeout_ms", self.config.timeout_ms)),
-            Side::Queries => {
-                ("queries", query_fields, ("query_timeout_ms", self.config.query_timeout_ms))
-            }
-        };
-        let mut body = fields.clone();
-        body.extend(own_fields.clone());
-        body.insert("model".to_owned(), model.as_str().into());
-        body.insert("input".to_owned(), texts.iter().map(|(_, text)| text.as_str()).collect());
-        let body = Value::Object(body).to_string().into_bytes();
-        let (start, shape) = (Instant::now(), Shape { count: texts.len(), dim: terms.dim });
-        let answer = timeout(Duration::from_millis(ms), self.endpoint.call(body, shape));
-        let late =
-            |_| Err(Failure::Down(format!("did not answer in {ms} ms, its {setting}"), None));
-        let answer = answer.await.unwrap_or_else(late);
-        let outcome = match &answer {
-            Ok(_) => "ok",
-            Err(Failure::Refused(_)) => "refused",
-            Err(Failure::Limited(..)) => "limited",
-            Err(Failure::Down(..)) => "down",
-            Err(Failure::Wrong(_)) => "wrong",
-        };
-        let name = || self.name.clone();
-        metrics::counter!("vicinal_model_calls_total", "model" => name(), "outcome" => outcome)
-            .increment(1);
-        metrics::histogram!("vicinal_model_call_seconds", "model" => name())
-            .record(start.elapsed());
-        let answer = answer?;
-        self.row_answers.fetch_add(matches!(terms.side, Side::Rows).into(), Ordering::Relaxed);
-        metrics::counter!("vicinal_model_texts_total", "model" => name(), "of" => of)
-            .increment(texts.len() as u64);
-        metrics::counter!("vicinal_model_tokens_total", "model" => name()).increment(answer.tokens);
-        Ok(answer.vectors)
+impl Receipt {
+    /// Says that the rows are written, so that their vectors need not be kept.
+    pub fn settle(self) {
+        self.1.iter().for_each(|key| self.0.paid.invalidate(key));
     }
 }
 
 impl Terms {
-    fn new(side: Side, job: Job<'_>, refusals: Refusals) -> Self {
-        let deadline = Instant::now().checked_add(job.time_left);
-        Self { side, dim: Some(job.dim), refusals, deadline }
+    fn new(side: Side, time_left: Duration) -> Self {
+        // The last attempt needs time too.
+        let last_start = Instant::now().checked_add(time_left / 4 * 3);
+        let (refusals, quoting) = (Refusals::Stop, Quoting::Words);
+        Self { side, fields: side, dim: None, refusals, quoting, last_start, payer: None }
     }
 }

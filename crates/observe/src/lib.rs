@@ -32,6 +32,6 @@ pub use allocator::{cache_only_small_blocks, held_bytes};
 pub use error::SetupError;
 pub use logs::start_logs;
 pub use profile::{Profile, Profiler, Stack};
-pub use recorder::Recorder;
+pub use recorder::{REQUEST_BUCKETS, Recorder};
 pub use scrape::Scrape;
 pub use table::{CLIENT_SECONDS, PHASE_SECONDS, REQUEST_SECONDS};

@@ -12,7 +12,7 @@ use std::time::Duration;
 const UPKEEP: Duration = Duration::from_secs(5);
 
 /// Bounds of the buckets of request latencies, in seconds: 50 µs to 10 s.
-const REQUEST_BUCKETS: [f64; 17] = [
+pub const REQUEST_BUCKETS: [f64; 17] = [
     0.000_05, 0.000_1, 0.000_2, 0.000_4, 0.000_7, 0.001, 0.002, 0.004, 0.007, 0.01, 0.02, 0.05,
     0.1, 0.25, 1.0, 2.5, 10.0,
 ];
@@ -58,12 +58,10 @@ impl Recorder {
 }
 
 fn install() -> Option<PrometheusHandle> {
-    let requests = Matcher::Full(table::REQUEST_SECONDS.to_owned());
     let clients = Matcher::Full(table::CLIENT_SECONDS.to_owned());
     let phases = Matcher::Full(table::PHASE_SECONDS.to_owned());
     let recorder = PrometheusBuilder::new()
-        .set_buckets_for_metric(requests, &REQUEST_BUCKETS)
-        .and_then(|builder| builder.set_buckets_for_metric(clients, &REQUEST_BUCKETS))
+        .set_buckets_for_metric(clients, &REQUEST_BUCKETS)
         .and_then(|builder| builder.set_buckets_for_metric(phases, &PHASE_BUCKETS))
         .and_then(|builder| builder.set_buckets(&OTHER_BUCKETS))
         .map(PrometheusBuilder::build_recorder)

@@ -24,7 +24,14 @@ pub struct Scrape {
 /// The samples of one metric.
 struct Family {
     metric: &'static Metric,
-    samples: Vec<(Key, f64)>,
+    samples: Vec<Sample>,
+}
+
+/// One line. Those of a histogram have a suffix, and its buckets a bound.
+struct Sample {
+    key: Key,
+    part: (Option<&'static str>, Option<String>),
+    value: f64,
 }
 
 impl Scrape {
@@ -33,13 +40,41 @@ impl Scrape {
     /// # Panics
     /// If the table of metrics lacks the name or one of the labels.
     pub fn add(&mut self, name: &'static str, labels: Labels<'_>, value: f64) {
+        self.push(name, labels, (None, None), value);
+    }
+
+    /// Adds a histogram. `counts` has the values up to each of the `bounds`, and then those above.
+    pub fn histogram(
+        &mut self,
+        name: &'static str,
+        labels: Labels<'_>,
+        (bounds, counts): (&[f64], &[u64]),
+        sum: f64,
+    ) {
+        let (bounds, mut count) = (bounds.iter().map(f64::to_string).chain(["+Inf".to_owned()]), 0);
+        for (bound, own) in bounds.zip(counts) {
+            count += own;
+            self.push(name, labels, (Some("bucket"), Some(bound)), count as f64);
+        }
+        self.push(name, labels, (Some("sum"), None), sum);
+        self.push(name, labels, (Some("count"), None), count as f64);
+    }
+
+    fn push(
+        &mut self,
+        name: &'static str,
+        labels: Labels<'_>,
+        part: (Option<&'static str>, Option<String>),
+        value: f64,
+    ) {
         let new = || Family { metric: table::find(name), samples: Vec::new() };
         let Family { metric, samples } = self.families.entry(name).or_insert_with(new);
         let label = |(key, value): &(&'static str, &dyn Display)| {
             assert!(metric.labels().any(|known| known == *key), "{name} has no label {key}");
             Label::new(*key, value.to_string())
         };
-        samples.push((Key::from_parts(name, labels.iter().map(label).collect::<Vec<_>>()), value));
+        let key = Key::from_parts(name, labels.iter().map(label).collect::<Vec<_>>());
+        samples.push(Sample { key, part, value });
     }
 
     /// Like [`add`](Self::add), for a whole number.
@@ -52,9 +87,10 @@ impl Scrape {
         for (name, Family { metric, samples }) in &self.families {
             write_help_line(text, name, None, None, metric.help);
             write_type_line(text, name, None, None, metric.kind.name());
-            for (key, value) in samples {
+            for Sample { key, part: (suffix, bound), value } in samples {
                 let labels = LabelSet::from_key_and_global(key, &Default::default());
-                write_metric_line(text, name, None, &labels, None::<(_, u8)>, value, None);
+                let bound = bound.as_ref().map(|bound| ("le", bound));
+                write_metric_line(text, name, *suffix, &labels, bound, value, None);
             }
         }
     }

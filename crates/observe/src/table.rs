@@ -145,6 +145,11 @@ const SEARCHES: &[Metric] = &[
 const COLLECTIONS: &[Metric] = &[
     gauge("vicinal_rows", "database collection", "Rows that a search can find."),
     gauge("vicinal_shards", "database collection", "Shards that the rows are spread over."),
+    gauge(
+        "vicinal_closed_shards",
+        "",
+        "Replicas that are not open, or wait for far values that do not come.",
+    ),
     gauge("vicinal_idle_shards", "", "Shards that are left out of the periodic work."),
     gauge(
         "vicinal_segments",
@@ -202,6 +207,18 @@ const TIERS: &[Metric] = &[
         "Pieces from L2 or the store that failed their checksum.",
     ),
     gauge("vicinal_store_away", "", "1 while the store is taken to be away."),
+    gauge(
+        "vicinal_store_unreadable_packs",
+        "",
+        "Packs that are lost, damaged, archived or silent.",
+    ),
+    gauge(
+        "vicinal_store_barred",
+        "",
+        "1 while a conflict or a store without conditional writes stops uploads.",
+    ),
+    gauge("vicinal_store_uploads_failing", "", "1 if the last upload of a pack has failed."),
+    counter("vicinal_store_hedges_total", "", "Reads that were sent again because they lagged."),
     counter("vicinal_store_trips_total", "", "Round trips of reads to the store."),
     counter("vicinal_store_requests_total", "", "Requests in those trips."),
     counter("vicinal_store_uploaded_bytes_total", "", "Bytes of packs that were uploaded."),
@@ -410,6 +427,12 @@ const GPUS: &[Metric] = &[
     gauge("vicinal_gpu_resident_segments", "gpu", "Segments whose vectors it holds."),
     gauge("vicinal_gpu_queries_waiting", "gpu", "Queries that wait for it."),
     gauge("vicinal_gpu_lost", "gpu", "1 if it failed for good."),
+    histogram(
+        "vicinal_gpu_batch_seconds",
+        "gpu",
+        "Seconds of a batch. The rate of the sum is the utilisation by searches.",
+    ),
+    histogram("vicinal_gpu_build_seconds", "", "Seconds that GPUs worked on an index build."),
     counter("vicinal_gpu_batches_total", "", "Batches that GPUs searched."),
     counter("vicinal_gpu_queries_total", "", "Queries in those batches."),
     counter("vicinal_gpu_list_queries_total", "", "Of these, queries that searched IVF lists."),

@@ -83,6 +83,13 @@ pub fn goes_far(column: &Column) -> bool {
 }
 
 impl FarColumns {
+    /// The pieces that hold the values of a row.
+    pub fn pieces_of(&self, row: u32) -> impl Iterator<Item = u32> {
+        let vectors = self.vectors.iter().map(move |of| of.piece_of(of.order.places[row as usize]));
+        vectors
+            .chain(self.scalars.iter().map(move |of| of.piece_of(self.order.places[row as usize])))
+    }
+
     /// Whether the pack has the values of a column.
     pub fn has(&self, column: ColumnId) -> bool {
         self.vectors(column).is_some() || self.scalars.iter().any(|of| of.column == column)

@@ -154,7 +154,7 @@ impl Rows {
     }
 
     /// Some of the rows, with the wanted ones of the near columns.
-    pub(crate) fn take_near(&self, rows: &[u32], is_wanted: &dyn Fn(ColumnId) -> bool) -> Self {
+    pub fn take_near(&self, rows: &[u32], is_wanted: &dyn Fn(ColumnId) -> bool) -> Self {
         let vectors = self.vectors.iter().filter(|(column, _)| is_wanted(*column));
         let scalars = self.scalars.iter().filter(|(id, _)| is_wanted(*id) || self.key == Some(*id));
         Self {

@@ -53,6 +53,7 @@ pub struct Running {
     http_addr: SocketAddr,
     milvus_addr: Option<SocketAddr>,
     engine: Engine,
+    service: Arc<Service>,
     auth: Arc<Auth>,
     files: KeyFiles,
     health: HealthReporter,
@@ -94,7 +95,6 @@ impl Server {
         let (more, milvus_addr) = listen_for_milvus(&config)?.unzip();
         let membership = Membership::start(&config, grpc_addr, &clock)?;
         let entrance = membership.as_ref().map(|member| Arc::clone(&member.entrance));
-
         let (life, lives) = watch::channel(entrance.clone().map_or(Life::Opening, Life::Entering));
         let connections = Arc::new(Connections::new(config.limits.max_connections));
         let http = Arc::new(HttpPort::new(&config, lives, recorder.clone(), connections.clone()));
@@ -122,12 +122,13 @@ impl Server {
         let serving = tokio::spawn(GrpcPort::new(door, &config, parts).serve(grpc, more, stopped));
         background.spawn(Arc::clone(&service).keep_watch());
         let door = Arc::new(HttpDoor::new(gate, Arc::clone(&service), &config, sample));
-        life.send_replace(Life::Serving(service, door));
+        life.send_replace(Life::Serving(Arc::clone(&service), door));
         let running = Running {
             grpc_addr,
             http_addr,
             milvus_addr,
             engine,
+            service,
             auth,
             files,
             health,
@@ -187,6 +188,8 @@ impl Running {
         if let (Err(error), ()) = tokio::join!(self.serving, finishing) {
             tracing::error!(%error, "the gRPC port ended in a bug");
         }
+        self.service.send_last_traces().await;
+        drop(self.service);
         let (engine, membership) = (self.engine, self.membership);
         let close = move || {
             membership.into_iter().for_each(Membership::stop);

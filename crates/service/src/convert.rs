@@ -8,6 +8,7 @@ mod access;
 mod aggregate;
 mod choices;
 mod collections;
+mod digest;
 mod examples;
 mod explain;
 mod filter;
@@ -29,6 +30,7 @@ mod tiers;
 mod trees;
 mod trials;
 mod vectors;
+mod versions;
 
 #[cfg(test)]
 mod tests;
@@ -48,6 +50,7 @@ pub(crate) use collections::{
     Defaults, aliases_out, applied_out, collection_stats_out, description_out, given_spec, gpu_out,
     keep_left_out, new_column_in, node_out, spec_in, spec_out, stats_out, summaries_out,
 };
+pub(crate) use digest::{Digest, bind_id};
 pub(crate) use explain::{explain_in, explanation_out, searched_in};
 pub use filter::filter_in;
 pub(crate) use indexes::index_dimensions_of;
@@ -57,8 +60,8 @@ pub(crate) use options::{
     balance_in, balance_out, consistency_in, level_in, partial_ok_in, request_id_in,
 };
 pub(crate) use rows::{
-    columns_in, fetch_ids_in, ids_of, positions_out, rows_in, rows_out, scroll_in, update_in,
-    upsert_in, write_ids_in,
+    columns_in, fetch_ids_in, ids_of, ids_out, positions_out, rows_in, rows_out, scroll_in,
+    update_in, upsert_in, write_ids_in,
 };
 pub(crate) use search::{
     SearchIn, batch_in, batch_out, group_out, part_hits_in, recall_in, recall_out, search_in,
@@ -77,3 +80,4 @@ pub(crate) use trees::{
     reads_other_tenants, tree_in, trees_in,
 };
 pub(crate) use trials::{trial_in, trial_out};
+pub(crate) use versions::{versions_in, versions_out};

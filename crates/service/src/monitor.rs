@@ -5,6 +5,7 @@
 
 mod collector;
 mod evidence;
+mod exports;
 mod history;
 mod sampler;
 mod slow;
@@ -15,7 +16,7 @@ pub(crate) use evidence::cluster_signs;
 pub use evidence::settings_signs;
 
 use crate::local::Local;
-use collector::Exports;
+use exports::Exports;
 use history::History;
 use parking_lot::Mutex;
 use slow::SlowLog;
@@ -74,6 +75,11 @@ impl Monitor {
             Arc::clone(&self).keep_sampling(),
             self.exports.run(&self.records.views.traces, node)
         );
+    }
+
+    /// Sends the traces that wait. No later one is sent.
+    pub(crate) async fn send_last_traces(&self) {
+        self.exports.finish().await;
     }
 
     pub(crate) fn windows(&self, stretches: Stretches) -> Vec<v1::Window> {

@@ -1,5 +1,6 @@
 //! The commands that go through the Raft log, from request to apply.
 
+mod carried;
 mod clock;
 mod filter;
 pub mod format;
@@ -11,11 +12,12 @@ mod some_rows;
 mod split;
 mod update;
 
+pub(crate) use carried::{Carried, carry};
 pub use clock::{CommandClock, CommandTime};
 pub use filter::encode_delete_where;
 pub(crate) use filter::{decode_filter, has_slow_filter};
 pub(crate) use guard::{Guard, decode_guard};
-pub use guard::{expired, guard_parts, living, living_parts};
+pub use guard::{expired, guard_parts, living, living_parts, versions_part};
 pub use key::key_part;
 pub use need::NeededLevel;
 pub(crate) use nulls::NullVectors;

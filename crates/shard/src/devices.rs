@@ -245,10 +245,15 @@ impl Devices {
         let (queries, allowed) = (gathered.queries(), gathered.allowed.as_deref());
         let count = queries.len() / gathered.rows.vector_type().row_bytes();
         let batch = Batch { queries: &queries, k: gathered.k, allowed };
+        let (began, gpu) = (self.clock.now(), self.accelerator.home(&gathered.rows));
         let found = guarded(|| match &gathered.probes {
             None => self.accelerator.search(&gathered.rows, &batch),
             Some(probes) => self.search_lists(&gathered.rows, &batch, probes),
         })?;
+        if let Some(gpu) = gpu {
+            metrics::histogram!("vicinal_gpu_batch_seconds", "gpu" => gpu.to_string())
+                .record(self.clock.now().saturating_duration_since(began));
+        }
         if found.len() != count {
             let reason = format!("{} answers to {count} queries", found.len());
             return Err(AcceleratorError::Failed { device: "of the node".to_owned(), reason });

@@ -174,6 +174,8 @@ pub struct Shard {
     fetching: write::Fetching,
     /// The writes that wait to enter the log.
     entrance: Arc<write::Entrance>,
+    /// Held from the last look at a write's models until it is proposed. Rank: above all others.
+    proposing: parking_lot::ReentrantMutex<()>,
     /// The last command that is applied, or is being applied.
     applied_index: AtomicU64,
     /// Whether the manifest or a command since has had a long text.
@@ -276,7 +278,7 @@ impl Shard {
     pub fn level_of_rows(&self) -> u32 {
         let state = self.base.state.read();
         if let Some(at) = state.last_extended.iter().rposition(|last| *last > state.durable) {
-            NeededLevel::OF_FILTERS[at].level
+            NeededLevel::OF_LOG[at].level
         } else if self.has_long_texts() {
             NeededLevel::LONG_TEXTS.level
         } else {

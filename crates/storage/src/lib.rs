@@ -66,7 +66,7 @@ pub use log::{
 };
 pub use manifest::{InspectedManifest, ManifestError, ManifestStore};
 pub use objects::{
-    CacheFigures, ObjectRange, Objects, PieceCache, PieceKey, SimObjects, SimPieceCache,
-    StoreFaults, check_objects, check_piece_cache,
+    CacheFigures, ObjectFault, ObjectRange, Objects, PieceCache, PieceKey, SimObjects,
+    SimPieceCache, StoreFaults, check_objects, check_piece_cache,
 };
 pub use segment::{SECTIONS_MAX, Section, SectionFile, SectionInfo, SectionWriter, SegmentError};

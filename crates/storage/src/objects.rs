@@ -7,7 +7,7 @@ mod conformance;
 mod sim;
 
 pub use conformance::{check_objects, check_piece_cache};
-pub use sim::{SimObjects, SimPieceCache, StoreFaults};
+pub use sim::{ObjectFault, SimObjects, SimPieceCache, StoreFaults};
 
 use bytes::Bytes;
 use std::fmt::Debug;
@@ -36,10 +36,12 @@ pub trait Objects: Debug + Send + Sync {
     fn get(&self, name: &str, cancel: &Cancel) -> Result<Bytes>;
 
     /// Writes or replaces an object from parts of any size. It is durable on success. Nobody sees
-    /// a part of it, also if `parts` gives an error, which is then returned.
+    /// a part of it, also if `parts` gives an error, which is then returned. The object may have
+    /// twice the `expected_bytes`, or 64 GiB in any case.
     fn put(
         &self,
         name: &str,
+        expected_bytes: u64,
         parts: &mut dyn Iterator<Item = Result<Bytes>>,
         cancel: &Cancel,
     ) -> Result<()>;

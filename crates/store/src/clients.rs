@@ -22,7 +22,7 @@ impl Clients {
         Self { contents: Arc::clone(&quick), quick }
     }
 
-    /// The clients of a bucket, with the `AWS_` settings among `variables`. An attempt for contents
+    /// The clients of a bucket, with its settings among `variables`. An attempt for contents
     /// may take `part_time`. With `attempts`, contents get so many and all other requests one.
     #[cfg(feature = "s3")]
     pub(crate) fn of_bucket(
@@ -31,12 +31,9 @@ impl Clients {
         part_time: Duration,
         attempts: Option<u32>,
     ) -> Result<Self, String> {
-        let [quick, contents] = crate::bucket::builders(url, variables, part_time, attempts)?;
-        let build = |builder: object_store::aws::AmazonS3Builder| match builder.build() {
-            Ok(bucket) => Ok(Arc::new(bucket)),
-            Err(error) => Err(format!("cannot be opened: {}", crate::failure::reason(&error))),
-        };
-        Ok(Self { quick: build(quick)?, contents: build(contents)? })
+        let clients = crate::bucket::clients(url, variables, part_time, attempts);
+        let [quick, contents] = clients.map_err(|reason| format!("cannot be opened: {reason}"))?;
+        Ok(Self { quick, contents })
     }
 
     /// Refuses a bucket, since this build cannot reach one.
@@ -55,5 +52,6 @@ impl Clients {
 pub(crate) fn variables_of_process() -> Vec<(String, String)> {
     let texts = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    texts.filter(|(name, _)| name.starts_with("AWS_")).collect()
+    let prefixes = ["AWS_", "GOOGLE_", "AZURE_", "IDENTITY_ENDPOINT"];
+    texts.filter(|(name, _)| prefixes.iter().any(|prefix| name.starts_with(prefix))).collect()
 }

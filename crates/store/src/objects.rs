@@ -1,5 +1,6 @@
 //! The objects of far segments, in a directory or a bucket.
 
+mod hedges;
 mod link;
 mod upload;
 
@@ -18,11 +19,11 @@ const OTHER_THREADS: usize = 2;
 /// How a store is reached.
 #[derive(Clone)]
 pub struct ObjectsOptions {
-    /// A directory or `s3://bucket/prefix`.
+    /// A directory or a bucket with a prefix: `s3://…`, `gs://…` or `az://…`.
     pub url: String,
     /// Requests at once; 0: 128 for a bucket, 8 for a directory.
     pub requests: usize,
-    /// The `AWS_` variables that configure a bucket.
+    /// The `AWS_`, `GOOGLE_` and `AZURE_` variables that configure a bucket.
     pub variables: Vec<(String, String)>,
     /// How long a bucket may be silent before a request fails. A directory gets three times as
     /// long, since its disk may have to spin up.
@@ -85,10 +86,11 @@ impl Objects for StoreObjects {
     fn put(
         &self,
         name: &str,
+        expected_bytes: u64,
         parts: &mut dyn Iterator<Item = Result<Bytes>>,
         cancel: &Cancel,
     ) -> Result<()> {
-        upload::put(self, name, parts, cancel)
+        upload::put(self, (name, expected_bytes), parts, cancel)
     }
 
     fn create(&self, name: &str, bytes: Bytes, cancel: &Cancel) -> Result<bool> {

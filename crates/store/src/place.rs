@@ -10,7 +10,7 @@ use vicinal_types::{Error, Result};
 pub const PART_BYTES: usize = 8 * 1024 * 1024;
 
 /// S3's limit on the parts of an object.
-pub(crate) const PARTS_MAX: usize = 10_000;
+const PARTS_MAX: usize = 10_000;
 
 /// The slowest supported link, 1 Mbit/s, in bytes per second.
 pub(crate) const LINK_BYTES_PER_S: usize = 125_000;
@@ -35,7 +35,7 @@ impl Place {
         }
         match url.scheme() {
             "file" => url.to_file_path().map(Self::Directory).map_err(|()| wrong("has a host")),
-            "s3" => match Path::from_url_path(url.path()) {
+            "s3" | "gs" | "az" => match Path::from_url_path(url.path()) {
                 Ok(prefix) => Ok(Self::Bucket(url, prefix)),
                 Err(error) => Err(wrong(&format!("has a path that is none: {error}"))),
             },
@@ -55,8 +55,13 @@ pub fn check_url(text: &str) -> Result<()> {
 pub(crate) fn wrong(text: &str, reason: &str) -> Error {
     let text = shown_url(text);
     Error::invalid(format!(
-        "store {text:?} {reason}; name a directory such as file:///backups, or a bucket such as s3://bucket/prefix"
+        "store {text:?} {reason}; name a directory such as file:///backups, or a bucket such as s3://bucket/prefix, gs://bucket/prefix or az://container/prefix"
     ))
+}
+
+/// The size of the parts of an object of `bytes`. All but the last have it, as R2 demands.
+pub(crate) fn part_bytes(bytes: u64) -> usize {
+    PART_BYTES.max(usize::try_from(bytes).unwrap_or(usize::MAX).div_ceil(PARTS_MAX))
 }
 
 /// The path of a key below a prefix.
@@ -68,4 +73,15 @@ pub(crate) fn path_of(prefix: &Path, key: &str) -> Path {
 pub(crate) fn key_of(prefix: &Path, path: &Path) -> Option<String> {
     let parts: Vec<_> = path.prefix_match(prefix)?.collect();
     Some(parts.iter().map(AsRef::as_ref).collect::<Vec<&str>>().join("/"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_object_has_no_more_parts_than_s3_takes() {
+        let bytes = (PART_BYTES * PARTS_MAX) as u64;
+        assert_eq!([1, bytes, bytes + 1].map(part_bytes), [PART_BYTES, PART_BYTES, PART_BYTES + 1]);
+    }
 }

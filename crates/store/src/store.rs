@@ -2,7 +2,7 @@
 
 use crate::clients::{Clients, variables_of_process};
 use crate::failure;
-use crate::place::{LINK_BYTES_PER_S, PART_BYTES, PARTS_MAX, Place, key_of, path_of, wrong};
+use crate::place::{LINK_BYTES_PER_S, PART_BYTES, Place, key_of, part_bytes, path_of, wrong};
 use crate::unfinished::{self, Unfinished};
 use bytes::Bytes;
 use object_store::local::LocalFileSystem;
@@ -112,8 +112,7 @@ impl Store {
         if bytes > PART_BYTES as u64 {
             let begun = self.clients.contents.put_multipart(&self.path(key)).await;
             let begun = begun.map_err(|error| self.failed("write", key, &error))?;
-            let part_bytes = part_bytes(usize::try_from(bytes).unwrap_or(usize::MAX));
-            upload = Some(WriteMultipart::new_with_chunk_size(begun, part_bytes));
+            upload = Some(WriteMultipart::new_with_chunk_size(begun, part_bytes(bytes)));
         }
         Ok(Writer { store: self.clone(), key: key.to_owned(), upload, small: Vec::new() })
     }
@@ -200,11 +199,11 @@ impl Store {
         if matches!(error, object_store::Error::NotFound { .. }) {
             return Error::not_found(format!("there is no {key} in store {url}"));
         }
-        // Put the store's error into the message, because the user needs it.
+        tracing::warn!("cannot {action} {key} in store {url}: {}", failure::details(error));
         let mut reason = failure::reason(error);
         if failure::is_late(error) {
             reason.push_str(
-                "; the link is too slow for all that is under way at once: set snapshots.bytes_per_second to what it carries, or AWS_TIMEOUT in the server's environment to a longer time, such as 60m",
+                "; the link is too slow for all that is under way at once: set snapshots.bytes_per_second to what it carries, or AWS_TIMEOUT (GOOGLE_TIMEOUT, AZURE_TIMEOUT) in the server's environment to a longer time, such as 60m",
             );
         }
         Error::unavailable(format!("cannot {action} {key} in store {url}: {reason}"))
@@ -247,32 +246,14 @@ impl Writer {
         if let Some(upload) = self.upload
             && let Err(error) = upload.abort().await
         {
-            tracing::warn!("parts of {} stay in {}: {error}", self.key, self.store.url);
+            let reason = failure::details(&error);
+            tracing::warn!("parts of {} stay in {}: {reason}", self.key, self.store.url);
         }
     }
-}
-
-/// The part size for a file of `file_bytes`.
-fn part_bytes(file_bytes: usize) -> usize {
-    PART_BYTES.max(file_bytes.div_ceil(PARTS_MAX))
 }
 
 fn directory(path: &std::path::Path) -> Result<Clients, String> {
     FileDisk.create_dir_all(path).map_err(|error| format!("cannot be made: {error}"))?;
     let files = LocalFileSystem::new_with_prefix(path);
     files.map(Clients::of_directory).map_err(|error| format!("cannot be opened: {error}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_file_has_no_more_parts_than_s3_takes() {
-        assert_eq!(part_bytes(1), PART_BYTES);
-        assert_eq!(part_bytes(PART_BYTES * PARTS_MAX), PART_BYTES);
-        let bytes = PART_BYTES * PARTS_MAX + 1;
-        assert_eq!(part_bytes(bytes), PART_BYTES + 1);
-        assert!(bytes.div_ceil(part_bytes(bytes)) <= PARTS_MAX);
-    }
 }

@@ -65,7 +65,16 @@ impl Connection {
 
     /// Connects to the server.
     pub async fn connect(&self) -> Result<Client, Failure> {
-        let client = self.builder()?.on_retry(say_why()).connect(&self.address).await?;
+        self.connect_by(self.builder()?).await
+    }
+
+    /// Connects for a load, which waits for as long as a model asks.
+    pub async fn connect_for_load(&self) -> Result<Client, Failure> {
+        self.connect_by(self.builder()?.wait_for_models(say_wait())).await
+    }
+
+    async fn connect_by(&self, builder: ClientBuilder) -> Result<Client, Failure> {
+        let client = builder.on_retry(say_why()).connect(&self.address).await?;
         for address in client.left_out() {
             crate::output::note(format_args!(
                 "{address} is left out: it belongs to another cluster than the other addresses"
@@ -79,6 +88,27 @@ impl Target {
     /// Connects to the server and names the collection.
     pub async fn connect(&self) -> Result<Collection, Failure> {
         Ok(self.connection.connect().await?.collection(&self.collection))
+    }
+}
+
+/// Says that a load waits for its model: at first with the reason, and then about once a minute.
+fn say_wait() -> impl Fn(&Error, Duration) -> Duration {
+    let said = std::sync::Mutex::new(None);
+    move |error, asked| {
+        let (now, seconds) =
+            (vicinal_types::Clock::now(&vicinal_types::SystemClock), asked.as_secs().max(1));
+        let mut said = said.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        match *said {
+            None => output::note(format_args!(
+                "waiting {seconds} s, and then as often as needed: {error}"
+            )),
+            Some(at) if now > at + Duration::from_secs(30) => {
+                output::note(format_args!("waiting {seconds} s for the model"));
+            }
+            Some(_) => return asked,
+        }
+        *said = Some(now);
+        asked
     }
 }
 

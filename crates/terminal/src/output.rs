@@ -65,8 +65,8 @@ fn steers(letter: char) -> bool {
         || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Spells such characters out, in the way that JSON does.
-fn harmless(text: &str) -> Cow<'_, str> {
+/// Spells out the characters that a terminal would act on, in the way that JSON does.
+pub fn harmless(text: &str) -> Cow<'_, str> {
     if !text.contains(steers) {
         return text.into();
     }

@@ -98,6 +98,21 @@ pub struct TierFigures {
     pub zstd: CodecFigures,
     /// Why the store is taken to be away, if it is.
     pub failure: Option<String>,
+    /// The packs of open segments that could not be read. None are listed while the store is away.
+    pub unreadable: Vec<UnreadablePack>,
+    /// Why nothing is uploaded or removed, though the store answers.
+    pub barrier: Option<String>,
+    /// Why the last upload has failed, if it has.
+    pub upload_failure: Option<String>,
+}
+
+/// A pack that is lost, damaged, archived or silent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnreadablePack {
+    /// The collection of its segment.
+    pub collection: vicinal_types::CollectionId,
+    /// What is wrong. It names the object.
+    pub reason: String,
 }
 
 impl AddAssign for LevelFigures {

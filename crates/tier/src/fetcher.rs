@@ -6,6 +6,7 @@ use crate::counters::{FarWork, LevelFigures};
 use crate::format;
 use crate::pack::Pack;
 use crate::tiers::Tiers;
+use crate::troubles::Unreadable;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use requests::{Request, in_rounds, requests};
@@ -54,6 +55,8 @@ pub struct Fetcher {
     cancel: Cancel,
     /// Whether its work counts among the node's reads.
     is_counted: bool,
+    /// Whether each trip gets only half of the time that is left.
+    spares_time: bool,
     /// Rank: a leaf.
     state: Mutex<State>,
 }
@@ -88,13 +91,22 @@ impl Piece<'_> {
 impl Fetcher {
     /// A fetcher that has read nothing.
     pub fn new(tiers: &Arc<Tiers>, reach: Reach, cancel: Cancel) -> Self {
-        Self { tiers: Arc::clone(tiers), reach, cancel, is_counted: true, state: Mutex::default() }
+        let (tiers, state) = (Arc::clone(tiers), Mutex::default());
+        Self { tiers, reach, cancel, is_counted: true, spares_time: false, state }
+    }
+
+    /// The same for a request that goes on without lost packs. One that is silent then leaves time
+    /// for the others.
+    #[must_use]
+    pub fn sparing_time(mut self) -> Self {
+        self.spares_time = true;
+        self
     }
 
     /// A fetcher for warm-up, whose reads are no hits or misses of users.
     pub(crate) fn uncounted(tiers: &Arc<Tiers>, cancel: Cancel) -> Self {
         let (tiers, state) = (Arc::clone(tiers), Mutex::default());
-        Self { tiers, reach: Reach::Store, cancel, is_counted: false, state }
+        Self { tiers, reach: Reach::Store, cancel, is_counted: false, spares_time: false, state }
     }
 
     /// The farthest level that it waits for.
@@ -192,9 +204,12 @@ impl Fetcher {
         if others.is_empty() {
             return Ok(Vec::new());
         }
-        let began = self.now();
-        let landed = others.iter().map(|at| claim.wait(*at, &self.cancel));
-        let landed = landed.collect::<Result<Vec<_>, _>>()?;
+        let (began, cancel) = (self.now(), self.for_trip());
+        let landed = others.iter().map(|at| {
+            let pack = pieces[wanted[*at]].pack;
+            claim.wait(*at, &cancel).map_err(|stopped| self.lose(pack, stopped.into()))
+        });
+        let landed = landed.collect::<Result<Vec<_>>>()?;
         let mut state = self.state.lock();
         state.work.trips = state.work.trips.max(before + 1);
         state.work.store += LevelFigures { bytes: 0, misses: 0, ..self.figures(&landed, began) };
@@ -223,7 +238,7 @@ impl Fetcher {
         let error = |piece: Piece<'_>| {
             let (object, offset) = (&piece.pack.object, piece.key().offset);
             let what = format!("{object} in the store fails its checksum at byte {offset}");
-            self.lose(piece.pack, damage(&what))
+            self.lose_piece(piece, damage(&what))
         };
         // Each pack with a damaged piece is noted as lost.
         let errors: Vec<_> = missing.iter().map(|at| error(pieces[*at])).collect();
@@ -274,7 +289,7 @@ impl Fetcher {
         let ranges: Vec<ObjectRange<'_>> = requests.iter().map(Request::range).collect();
         let reserved = self.tiers.flights.reserve(bytes, &self.cancel).map_err(Error::from);
         let read =
-            reserved.and_then(|room| Ok((room, self.tiers.store.read(&ranges, &self.cancel)?)));
+            reserved.and_then(|room| Ok((room, self.tiers.store.read(&ranges, &self.for_trip())?)));
         let (_reserved, (bodies, (trips, count))) = read.map_err(|error| {
             self.state.lock().work.store.misses += requests.iter().map(Request::len).sum::<u64>();
             requests.iter().fold(error, |error, request| self.lose(request.pack, error))
@@ -283,8 +298,8 @@ impl Fetcher {
         metrics::histogram!("vicinal_tier_wait_seconds", "level" => "store").record(time);
         let (mut store, mut outcome) = (LevelFigures { time, ..LevelFigures::default() }, Ok(()));
         for (request, body) in requests.iter().zip(bodies) {
-            let Ok(body) = body.map_err(|error| outcome = Err(self.failure(request.pack, error)))
-            else {
+            let first = pieces[request.first()];
+            let Ok(body) = body.map_err(|error| outcome = Err(self.failure(first, error))) else {
                 store.misses += request.len();
                 continue;
             };
@@ -324,20 +339,37 @@ impl Fetcher {
     }
 
     /// What it means that the store has not given a part of a pack.
-    fn failure(&self, pack: &Pack, error: Error) -> Error {
+    fn failure(&self, piece: Piece<'_>, error: Error) -> Error {
         let kind = error.kind();
-        let error = if matches!(kind, ErrorKind::NotFound | ErrorKind::Corrupt) {
-            // In a directory that is not mounted, nothing is lost.
-            self.tiers
-                .check_marker(&self.cancel)
-                .err()
-                .unwrap_or_else(|| damage(&error.to_string()))
-        } else if matches!(kind, ErrorKind::Deadline | ErrorKind::Cancelled) {
-            error
-        } else {
-            Error::unavailable(format!("far values cannot be read: {error}"))
-        };
+        if matches!(kind, ErrorKind::Deadline | ErrorKind::Cancelled) {
+            return self.lose(piece.pack, error);
+        }
+        if !matches!(kind, ErrorKind::NotFound | ErrorKind::Corrupt) {
+            let error = Error::unavailable(format!("far values cannot be read: {error}"));
+            return self.lose_piece(piece, error);
+        }
+        // In a directory that is not mounted, nothing is lost.
+        match self.tiers.check_marker(&self.cancel) {
+            Ok(()) => self.lose_piece(piece, damage(&error.to_string())),
+            Err(away) => self.lose(piece.pack, away),
+        }
+    }
+
+    /// Like [`lose`](Self::lose), for a fault of the pack that the node's doctor is to know.
+    fn lose_piece(&self, Piece { pack, number }: Piece<'_>, error: Error) -> Error {
+        let found =
+            Unreadable { piece: Some(number), reason: error.to_string(), tried: self.now() };
+        self.tiers.troubles.lock().unreadable.insert(pack.name().to_owned(), found);
         self.lose(pack, error)
+    }
+
+    /// The end of one wait for the store.
+    fn for_trip(&self) -> Cancel {
+        let (clock, left) = (&self.tiers.around.clock, self.cancel.time_left());
+        match self.cancel.deadline().filter(|_| self.spares_time) {
+            Some(end) => Cancel::new(Arc::clone(clock), Some(end - left / 2)).within(&self.cancel),
+            None => self.cancel.clone(),
+        }
     }
 
     /// Notes that a pack could not be read, unless the caller has gone.
@@ -384,6 +416,6 @@ impl Drop for Fetcher {
 
 fn damage(what: &str) -> Error {
     Error::corrupt(format!(
-        "{what}; `vicinal store verify` checks all packs; put a good copy in its place, or restore a snapshot"
+        "{what}; `vicinal store verify` names the lost rows; put a good copy in its place, or restore a snapshot"
     ))
 }

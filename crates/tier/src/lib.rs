@@ -21,10 +21,14 @@ mod pack;
 mod store;
 mod sweep;
 mod tiers;
+mod troubles;
 mod upload;
 mod warming;
+mod watch;
 
-pub use counters::{CodecFigures, FarWork, LevelCounters, LevelFigures, TierFigures};
+pub use counters::{
+    CodecFigures, FarWork, LevelCounters, LevelFigures, TierFigures, UnreadablePack,
+};
 pub use fetcher::{Caching, Fetcher, Piece, Reach};
 pub use names::{Hold, head_object, name_prefix, pack_object};
 pub use options::{Compression, Eviction, TierOptions, WarmUp};

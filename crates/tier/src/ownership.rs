@@ -5,16 +5,19 @@
 //! | `STORE` | the id of the cluster that owns the prefix |
 //! | `owner/NUMBER` | the nonce of whoever first came to that number; never removed |
 //! | `CONFLICT` | the reason why nobody uploads or removes anything |
+//! | `PROBE` | nothing; it shows that the store refuses to create an object twice |
 //!
 //! Two copies of a data directory have the same cluster. But each draws its own nonce for the next
 //! number, so the second one to come finds out.
 
+use crate::store::MARKER;
 use crate::tiers::Tiers;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use vicinal_storage::Objects;
 use vicinal_types::{Cancel, Error, ErrorKind, Result};
 
-const MARKER: &str = "STORE";
+const PROBE: &str = "PROBE";
 const CONFLICT: &str = "CONFLICT";
 const OWNERS: &str = "owner";
 
@@ -33,9 +36,36 @@ impl Tiers {
     /// # Errors
     /// As [`check_marker`](Self::check_marker).
     pub fn mark(&self, cancel: &Cancel) -> Result<()> {
-        let id = Bytes::from(self.around.cluster.clone());
-        self.store.call(cancel, |store| store.create(MARKER, id.clone(), cancel)).map_err(away)?;
-        self.check_marker(cancel)
+        if self.text(MARKER, cancel)?.is_none() {
+            self.check_conditions(cancel)?;
+            let id = Bytes::from(self.around.cluster.clone());
+            let create = |store: &dyn Objects| store.create(MARKER, id.clone(), cancel);
+            self.store.call(cancel, create).map_err(away)?;
+        }
+        self.check_marker(cancel).and_then(|()| self.check_conditions(cancel))
+    }
+
+    /// Makes sure, once after each start, that the store refuses to create an object twice. Both
+    /// guards rest on that, and a store that lacks it answers as if it had it.
+    fn check_conditions(&self, cancel: &Cancel) -> Result<()> {
+        let create = |store: &dyn Objects| store.create(PROBE, Bytes::from_static(b"\n"), cancel);
+        let is_new = || self.store.call(cancel, create).map_err(away);
+        let is_known = self.troubles.lock().keeps_conditions;
+        if !is_known && is_new()? && is_new()? {
+            return Err(self.barred(Error::unavailable(
+                "the store ignores conditional writes (If-None-Match), so two servers could remove each other's packs, and nothing is uploaded or removed; name a store that has them, and Google's as gs://",
+            )));
+        }
+        self.troubles.lock().keeps_conditions = true;
+        Ok(())
+    }
+
+    /// Notes why nothing is uploaded or removed.
+    fn barred(&self, error: Error) -> Error {
+        if self.troubles.lock().barrier.replace(error.to_string()).is_none() {
+            tracing::error!("{error}");
+        }
+        error
     }
 
     /// Checks that the store is there and belongs to this cluster.
@@ -64,7 +94,12 @@ impl Tiers {
     /// `Unavailable` with the way out.
     pub fn check_owner(&self, cancel: &Cancel) -> Result<()> {
         self.check_marker(cancel)?;
-        self.text(CONFLICT, cancel)?.map_or(Ok(()), |reason| Err(conflict(&reason)))
+        self.check_conditions(cancel)?;
+        if let Some(reason) = self.text(CONFLICT, cancel)? {
+            return Err(self.barred(conflict(&reason)));
+        }
+        self.troubles.lock().barrier = None;
+        Ok(())
     }
 
     /// The claim after another.
@@ -87,8 +122,7 @@ impl Tiers {
             owner.number
         );
         self.put_text(CONFLICT, &reason, cancel)?;
-        tracing::error!("{}", conflict(&reason));
-        Err(conflict(&reason))
+        Err(self.barred(conflict(&reason)))
     }
 
     /// The highest number that anybody has claimed, and whether the store has a marker.
@@ -107,13 +141,16 @@ impl Tiers {
     /// # Errors
     /// `Conflict` if another copy came first, `Unavailable` if the store is away.
     pub fn take_over(&self, owner: &Owner, cancel: &Cancel) -> Result<()> {
+        self.check_conditions(cancel)?;
         if !self.is_first(owner, cancel)? {
             return Err(Error::conflict(
                 "another copy of this cluster claims the store right now; stop it first",
             ));
         }
         self.put_text(MARKER, &self.around.cluster, cancel)?;
-        self.store.call(cancel, |store| store.remove(CONFLICT, cancel)).map_err(away)
+        self.store.call(cancel, |store| store.remove(CONFLICT, cancel)).map_err(away)?;
+        self.troubles.lock().barrier = None;
+        Ok(())
     }
 
     fn is_first(&self, owner: &Owner, cancel: &Cancel) -> Result<bool> {
@@ -135,7 +172,7 @@ impl Tiers {
 
     pub(crate) fn put_text(&self, name: &str, text: &str, cancel: &Cancel) -> Result<()> {
         let parts = || std::iter::once(Ok(Bytes::copy_from_slice(text.as_bytes())));
-        self.store.call(cancel, |store| store.put(name, &mut parts(), cancel)).map_err(away)
+        self.store.call(cancel, |store| store.put(name, 0, &mut parts(), cancel)).map_err(away)
     }
 }
 

@@ -1,24 +1,35 @@
-//! Requests to the store: three attempts each, and none while it keeps failing.
+//! Requests to the store: their attempts, and none for an object or a store that keeps failing.
+//!
+//! Failures count by object. Only the marker tells whether the store as a whole is away.
+
+mod health;
 
 use bytes::Bytes;
+use health::{Admission, Health, PATIENCE};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use vicinal_storage::{ObjectRange, Objects};
 use vicinal_types::{Cancel, Clock, Error, ErrorKind, Result, Threads};
 
-/// The pause before each attempt.
-const PAUSES: [Duration; 3] =
-    [Duration::ZERO, Duration::from_millis(20), Duration::from_millis(150)];
+/// The object that names the cluster of a store.
+pub(crate) const MARKER: &str = "STORE";
 
-/// After failing for so long, the store gets one probe in this time, and no other request.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// The longest pause before the second attempt. Each further one is twice as long.
+const FIRST_PAUSE: Duration = Duration::from_millis(40);
 
-/// Failures that nobody has seen for so long say nothing about the store.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(30);
+/// The attempts of any request, and of one to a store that answers others. S3 refuses a share of all
+/// requests while it scales.
+const ATTEMPTS_MIN: u32 = 3;
+const ATTEMPTS_MAX: u32 = 8;
 
-/// The time of a trip that is assumed until one is measured.
-const TRIP_USUAL: Duration = Duration::from_millis(50);
+/// No further attempt begins after this time.
+const ATTEMPTS_TIME: Duration = Duration::from_secs(15);
+
+/// A probe gets this time beside a few trips. It takes at most a quarter of its caller's.
+const PROBE_TIME: Duration = Duration::from_secs(2);
 
 /// The outcome of each range of a read.
 type Bodies = Vec<Result<Bytes>>;
@@ -30,28 +41,8 @@ pub(crate) struct Store {
     threads: Threads,
     /// Rank: a leaf.
     health: Mutex<Health>,
-}
-
-#[derive(Debug)]
-struct Health {
-    failing: Option<Failing>,
-    /// A moving average over the reads.
-    trip: Duration,
-}
-
-/// A run of failures without a success.
-#[derive(Debug)]
-struct Failing {
-    since: Instant,
-    last: Instant,
-    reason: String,
-    is_probed: bool,
-}
-
-impl Failing {
-    fn is_long(&self) -> bool {
-        self.last.saturating_duration_since(self.since) >= PATIENCE
-    }
+    /// Counts the pauses, whose lengths are drawn from it.
+    pauses: AtomicU64,
 }
 
 impl Store {
@@ -60,8 +51,8 @@ impl Store {
         clock: Arc<dyn Clock>,
         threads: Threads,
     ) -> Self {
-        let health = Mutex::new(Health { failing: None, trip: TRIP_USUAL });
-        Self { objects, clock, threads, health }
+        let pauses = AtomicU64::new(clock.unix_micros());
+        Self { objects, clock, threads, health: Mutex::default(), pauses }
     }
 
     /// The store itself, for a call that cannot be repeated.
@@ -77,16 +68,16 @@ impl Store {
         cancel: &Cancel,
         mut call: impl FnMut(&dyn Objects) -> Result<T>,
     ) -> Result<T> {
-        let (objects, began) = (self.objects()?, self.admit()?);
-        let mut outcome = call(objects);
-        for pause in &PAUSES[1..] {
-            if !may_pass(&outcome) || !self.pause(*pause, cancel) {
-                break;
+        let (objects, began) = (self.admit(cancel)?, self.clock.now());
+        let mut attempts = 1;
+        loop {
+            let outcome = call(objects);
+            self.health.lock().note(None, outcome.as_ref().err(), (began, self.clock.now()));
+            if !may_pass(&outcome) || !self.goes_on(attempts, began, cancel) {
+                return outcome;
             }
-            outcome = call(objects);
+            attempts += 1;
         }
-        self.note(began, outcome.as_ref().err());
-        outcome
     }
 
     /// Reads ranges at the same time. Also returns the trips and the requests that it took.
@@ -95,26 +86,26 @@ impl Store {
         ranges: &[ObjectRange<'_>],
         cancel: &Cancel,
     ) -> Result<(Bodies, (u64, u64))> {
-        let (objects, began) = (self.objects()?, self.admit()?);
-        let mut outcomes = objects.read(ranges, cancel);
-        let (mut trips, mut requests) = (1, ranges.len() as u64);
-        if outcomes.iter().all(Result::is_ok) {
-            let mut health = self.health.lock();
-            health.trip = (health.trip * 7 + self.clock.now().saturating_duration_since(began)) / 8;
+        let objects = self.admit(cancel)?;
+        let mut refusals = BTreeMap::new();
+        for range in ranges {
+            refusals.entry(range.name).or_insert_with(|| self.refusal(range, cancel));
         }
-        for pause in &PAUSES[1..] {
-            let failed: Vec<_> = (0..ranges.len()).filter(|at| may_pass(&outcomes[*at])).collect();
-            if failed.is_empty() || !self.pause(*pause, cancel) {
-                break;
-            }
-            let again: Vec<_> = failed.iter().map(|at| ranges[*at].clone()).collect();
-            (trips, requests) = (trips + 1, requests + again.len() as u64);
-            failed.iter().zip(objects.read(&again, cancel)).for_each(|(at, of)| outcomes[*at] = of);
+        let refusal = |range: &ObjectRange<'_>| refusals[range.name].clone();
+        let mut due =
+            Vec::from_iter((0..ranges.len()).filter(|at| refusal(&ranges[*at]).is_none()));
+        let refused = |range| Err(Error::unavailable(refusal(range).unwrap_or_default()));
+        let mut outcomes = Vec::from_iter(ranges.iter().map(refused));
+        let (began, mut trips, mut requests) = (self.clock.now(), 0, 0);
+        while !due.is_empty() && (trips == 0 || self.goes_on(trips, began, cancel)) {
+            let asked = Vec::from_iter(due.iter().map(|at| ranges[*at].clone()));
+            let bodies = objects.read(&asked, cancel);
+            self.health.lock().note_trip(&asked, &bodies, trips == 0, (began, self.clock.now()));
+            (trips, requests) = (trips + 1, requests + asked.len() as u64);
+            due.iter().zip(bodies).for_each(|(at, body)| outcomes[*at] = body);
+            due.retain(|at| may_pass(&outcomes[*at]));
         }
-        // A store that answers some requests is not away.
-        let is_there = outcomes.iter().any(Result::is_ok);
-        self.note(began, outcomes.first().and_then(|of| of.as_ref().err()).filter(|_| !is_there));
-        Ok((outcomes, (trips, requests)))
+        Ok((outcomes, (trips.into(), requests)))
     }
 
     /// The usual time of a trip.
@@ -124,62 +115,87 @@ impl Store {
 
     /// Why the store is taken to be away, if it is.
     pub(crate) fn failure(&self) -> Option<String> {
-        let health = self.health.lock();
-        health.failing.as_ref().filter(|of| of.is_long()).map(|of| of.reason.clone())
+        self.health.lock().failure()
     }
 
-    /// Lets a request go, unless the store keeps failing. Returns the time.
-    fn admit(&self) -> Result<Instant> {
-        let (now, mut health) = (self.clock.now(), self.health.lock());
-        let quiet = |failing: &Failing| now.saturating_duration_since(failing.last);
-        health.failing.take_if(|failing| !failing.is_probed && quiet(failing) >= FORGOTTEN_AFTER);
-        let Some(failing) = health.failing.as_mut().filter(|of| of.is_long()) else {
-            return Ok(now);
+    /// Whether [`look`](Self::look) would ask the store.
+    pub(crate) fn is_doubted(&self) -> bool {
+        self.health.lock().is_doubted(self.clock.now())
+    }
+
+    /// Probes the marker if a request has failed, or the store is away. No reader then has to.
+    pub(crate) fn look(&self, cancel: &Cancel) {
+        if self.is_doubted() {
+            self.probe_marker(cancel);
+        }
+    }
+
+    /// Lets a request go, unless the store is away.
+    fn admit(&self, cancel: &Cancel) -> Result<&dyn Objects> {
+        let objects = self.objects()?;
+        let admission = self.health.lock().admit(None, self.clock.now());
+        let reason = match admission {
+            Admission::Open => return Ok(objects),
+            Admission::Probe(_) if self.probe_marker(cancel) => return Ok(objects),
+            Admission::Probe(reason) | Admission::Closed(reason) => reason,
         };
-        if failing.is_probed || quiet(failing) < PATIENCE {
-            let reason = &failing.reason;
-            return Err(
-                Error::unavailable(format!("the store is away: {reason}")).retry_after(PATIENCE)
-            );
-        }
-        failing.is_probed = true;
-        Ok(now)
+        Err(Error::unavailable(format!("the store is away: {reason}")).retry_after(PATIENCE))
     }
 
-    /// Notes how a request has ended.
-    fn note(&self, began: Instant, error: Option<&Error>) {
-        let (now, mut health) = (self.clock.now(), self.health.lock());
-        health.failing.iter_mut().for_each(|failing| failing.is_probed = false);
-        let has_waited = now.saturating_duration_since(began) >= PATIENCE;
-        let reason = match error.map(|error| (error.kind(), error)) {
-            Some((ErrorKind::Unavailable | ErrorKind::Denied, error)) => error.to_string(),
-            Some((ErrorKind::Deadline, _)) if has_waited => "it does not answer".to_owned(),
-            Some((ErrorKind::Deadline | ErrorKind::Cancelled, _)) => return,
-            Some(_) | None => {
-                if health.failing.take().is_some_and(|failing| failing.is_long()) {
-                    tracing::info!("the store answers again");
-                }
-                return;
-            }
+    /// Why an object is not asked for, if it keeps failing. Its probe is a trip of its own, so that
+    /// it holds up no other object for long.
+    fn refusal(&self, range: &ObjectRange<'_>, cancel: &Cancel) -> Option<String> {
+        let admission = self.health.lock().admit(Some(range.name), self.clock.now());
+        let reason = match admission {
+            Admission::Open => return None,
+            Admission::Closed(reason) => return Some(reason),
+            Admission::Probe(reason) => reason,
         };
-        let was_long = health.failing.as_ref().is_some_and(Failing::is_long);
-        let since = health.failing.as_ref().map_or(began, |failing| failing.since);
-        let failing = health.failing.insert(Failing { since, last: now, reason, is_probed: false });
-        if failing.is_long() && !was_long {
-            tracing::error!(
-                "reads that miss the caches fail until the store is back: {}",
-                failing.reason
-            );
-        }
+        let (start, began) = (range.bytes.start, self.clock.now());
+        let probe = [ObjectRange { name: range.name, bytes: start..start + 1 }];
+        let bodies = self.objects.as_ref()?.read(&probe, &self.for_probe(cancel));
+        let mut health = self.health.lock();
+        health.note_trip(&probe, &bodies, false, (began, self.clock.now()));
+        health.is_failing(range.name).then_some(reason)
     }
 
-    /// Waits before another attempt. Says whether there is time for one.
-    fn pause(&self, time: Duration, cancel: &Cancel) -> bool {
-        let has_time = cancel.check().is_ok() && cancel.time_left() > time;
-        if has_time && self.threads == Threads::Own {
-            std::thread::park_timeout(time);
+    /// Says whether the store answers for its marker.
+    fn probe_marker(&self, cancel: &Cancel) -> bool {
+        let Some(objects) = &self.objects else { return false };
+        let began = self.clock.now();
+        self.health.lock().begin_probe(began);
+        let outcome = objects.get(MARKER, &self.for_probe(cancel));
+        self.health.lock().note_marker(outcome.as_ref().err(), (began, self.clock.now()))
+    }
+
+    fn for_probe(&self, cancel: &Cancel) -> Cancel {
+        let time = (PROBE_TIME + 4 * self.trip()).min(cancel.time_left() / 4);
+        Cancel::new(Arc::clone(&self.clock), Some(self.clock.now() + time)).within(cancel)
+    }
+
+    /// Says whether another attempt follows, and waits for its time.
+    fn goes_on(&self, attempts: u32, began: Instant, cancel: &Cancel) -> bool {
+        // Requests that have failed together must not come back together.
+        let drawn = self.pauses.fetch_add(1, Ordering::Relaxed).to_le_bytes();
+        let share = u32::from(xxhash_rust::xxh3::xxh3_64(&drawn).to_le_bytes()[0]);
+        let pause = FIRST_PAUSE * (1 << (attempts - 1)) * (256 + share) / 512;
+        let now = self.clock.now();
+        let has_time = cancel.check().is_ok()
+            && cancel.time_left() > pause
+            && now.saturating_duration_since(began) < ATTEMPTS_TIME;
+        let is_there = || {
+            let (has_answered, is_doubted) = {
+                let health = self.health.lock();
+                (health.has_answered_since(began), health.is_doubted(now))
+            };
+            has_answered || is_doubted && self.probe_marker(cancel)
+        };
+        let goes_on =
+            has_time && attempts < ATTEMPTS_MAX && (attempts < ATTEMPTS_MIN || is_there());
+        if goes_on && self.threads == Threads::Own {
+            std::thread::park_timeout(pause);
         }
-        has_time
+        goes_on
     }
 }
 

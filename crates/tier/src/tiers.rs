@@ -6,11 +6,12 @@ mod warmth;
 use flights::Flights;
 pub(crate) use warmth::{Warmth, Wish};
 
-use crate::counters::TierFigures;
+use crate::counters::{TierFigures, UnreadablePack};
 use crate::names::{Held, Hold};
 use crate::options::{Eviction, TierOptions};
 use crate::pack::Pack;
 use crate::store::Store;
+use crate::troubles::Troubles;
 use bytes::Bytes;
 use moka::policy::EvictionPolicy;
 use moka::sync::Cache;
@@ -60,6 +61,8 @@ pub struct Tiers {
     pub(crate) flights: Flights,
     /// The sums among the figures. Rank: a leaf.
     pub(crate) counted: Mutex<TierFigures>,
+    /// Rank: a leaf.
+    pub(crate) troubles: Mutex<Troubles>,
     /// Rank: above `packs` and `counted`.
     pub(crate) warmth: Mutex<Warmth>,
     /// The packs of open segments. Rank: a leaf.
@@ -94,6 +97,7 @@ impl Tiers {
             l1,
             flights: Flights::new(options.l1_bytes),
             counted: Mutex::default(),
+            troubles: Mutex::default(),
             warmth: Mutex::new(saved.unwrap_or_default()),
             packs: Mutex::default(),
             is_any_read: Arc::default(),
@@ -180,11 +184,22 @@ impl Tiers {
     /// The state of the levels, and their work so far.
     pub fn figures(&self) -> TierFigures {
         let counted = self.counted.lock().clone();
+        let failure = self.store.failure().or(counted.failure);
+        let is_any = failure.is_none() && !self.troubles.lock().unreadable.is_empty();
+        let packs = if is_any { self.packs() } else { Vec::new() };
+        let (l1_bytes, troubles) = (self.memory_bytes().0, self.troubles.lock());
+        let unreadable = |(collection, pack): &(CollectionId, Arc<Pack>)| {
+            let reason = troubles.unreadable.get(pack.name())?.reason.clone();
+            Some(UnreadablePack { collection: *collection, reason })
+        };
         TierFigures {
-            l1_bytes: self.memory_bytes().0,
+            unreadable: packs.iter().filter_map(unreadable).collect(),
+            barrier: troubles.barrier.clone(),
+            upload_failure: troubles.upload_failure(self.around.clock.now()),
+            l1_bytes,
             l1_capacity_bytes: self.options.l1_bytes,
             l2: self.options.cache.as_ref().map(|cache| cache.figures()).unwrap_or_default(),
-            failure: self.store.failure().or(counted.failure),
+            failure,
             ..counted
         }
     }

@@ -49,13 +49,14 @@ pub struct Uploaded {
 
 impl Tiers {
     /// Writes pieces as a pack with a new name, which begins with `prefix`. Check
-    /// [the owner](Self::check_owner) first. The upload is not repeated.
+    /// [the owner](Self::check_owner) first. The upload is not repeated. The pack may have twice the
+    /// `expected_bytes`.
     ///
     /// # Errors
     /// `Unavailable` if the store is away, `Exhausted` if it is full. Those of the pieces.
     pub fn upload(
         &self,
-        prefix: &str,
+        (prefix, expected_bytes): (&str, u64),
         pieces: &mut dyn Iterator<Item = Result<Content>>,
         cancel: &Cancel,
     ) -> Result<Uploaded> {
@@ -68,7 +69,7 @@ impl Tiers {
             ends.push(offset);
             Ok(stored)
         });
-        let stored = self.put_pack(hold.name(), &mut parts, cancel)?;
+        let stored = self.put_pack((hold.name(), expected_bytes), &mut parts, cancel)?;
         Ok(Uploaded { stored, id, ends, hold })
     }
 
@@ -84,26 +85,32 @@ impl Tiers {
     ) -> Result<(StoredPack, Hold)> {
         self.check_owner(cancel)?;
         let hold = self.hold(&format!("0-0-{:032x}", self.draw()));
-        let stored = self.put_pack(hold.name(), parts, cancel)?;
+        let stored = self.put_pack((hold.name(), original.bytes), parts, cancel)?;
         check_hash(original, &stored.sha256, "its copy")?;
         Ok((stored, hold))
     }
 
     fn put_pack(
         &self,
-        name: &str,
+        (name, expected_bytes): (&str, u64),
         parts: &mut dyn Iterator<Item = Result<Bytes>>,
         cancel: &Cancel,
     ) -> Result<StoredPack> {
-        let (mut hash, mut bytes) = (Sha256::new(), 0);
+        let (mut hash, mut bytes, mut is_own_fault) = (Sha256::new(), 0, false);
         let mut parts = parts.map(|part| {
+            is_own_fault |= part.is_err();
             cancel.check()?;
             part.inspect(|part| {
                 hash.update(part);
                 bytes += part.len() as u64;
             })
         });
-        let put = self.store.objects()?.put(&pack_object(name), &mut parts, cancel);
+        let put = self.store.objects()?.put(&pack_object(name), expected_bytes, &mut parts, cancel);
+        if !is_own_fault && cancel.check().is_ok() {
+            let failure =
+                put.as_ref().err().map(|error| (self.around.clock.now(), error.to_string()));
+            self.troubles.lock().upload = failure;
+        }
         if !vicinal_storage::Bug::UploadNotAwaited.is_on(&*self.around.disk) {
             put.map_err(away)?;
         }
@@ -119,7 +126,7 @@ impl Tiers {
         let (object, stored) =
             (head_object(name), self.seal(head_key(name), Content::Packable(head)));
         let parts = || std::iter::once(Ok(stored.clone()));
-        self.store.call(cancel, |store| store.put(&object, &mut parts(), cancel)).map_err(away)
+        self.store.call(cancel, |store| store.put(&object, 0, &mut parts(), cancel)).map_err(away)
     }
 
     /// Reads the head of a pack.

@@ -90,6 +90,14 @@ pub struct Version {
     pub ordinal: u32,
 }
 
+impl Version {
+    /// What a conditional write expects of an id that must have no row. No command has this index.
+    pub const NO_ROW: Self = Self { index: 0, ordinal: 0 };
+
+    /// A version that no row has.
+    pub const NEVER: Self = Self { index: u64::MAX, ordinal: 0 };
+}
+
 /// A primary id.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(untagged)]

@@ -98,7 +98,7 @@ export const flows = {
     await visit.fill({ Password: password });
     await visit.click("Sign in");
     await visit.click("Change password");
-    await visit.fill({ "New password": "a second one", "The same again": "a second one" });
+    await visit.fill({ "Old password": password, "New password": "a second one", "The same again": "a second one" });
     visit.expected.push(/401/);
     await visit.confirm("Save");
     await visit.click("Browser");

@@ -56,6 +56,23 @@ export const flows = {
     await visit.page.getByLabel("body is null").check();
     await visit.confirm("Save");
     for (const now of [DOCUMENT.replace("993", "995"), '"body":null']) assert((await stored()).includes(now), now);
+
+    const write = (/** @type {string} */ body) => server.ask("shop/update", { rows: [{ id: LARGEST, body }] });
+    const body = visit.page.getByLabel("body", { exact: true });
+    await write("one\r\ntwo\nthree");
+    await visit.click("Edit");
+    await body.fill(`${await body.inputValue()}!`);
+    await visit.confirm("Save");
+    assert((await stored()).includes("one\\r\\ntwo\\nthree!"), "the editor starts from the row as it is, and keeps its line ends");
+    await visit.click("Edit");
+    await body.fill("mine");
+    await write("theirs");
+    await visit.click("Save");
+    await visit.sees("Somebody else has changed body", "dialog");
+    await visit.page.keyboard.press("Escape");
+    await visit.sees("Drop your changes?");
+    await visit.confirm("Drop changes");
+    assert((await stored()).includes("theirs"));
   },
 
   async "a row is added once, and deleted only after a question"(visit, server) {

@@ -3,6 +3,7 @@
 //! `make released-check` compiles them against the client alone, because the workspace would lend
 //! it features. The end-to-end tests run them against a server.
 
+mod traits;
 pub mod v0_11_0;
 pub mod v0_1_0;
 

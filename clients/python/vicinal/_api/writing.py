@@ -1,14 +1,17 @@
 """Writes. Each is on stable storage when it returns."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from .._data.encoding import checked_ids, encode_column, ids_message, key_message
 from .._data.frames import SLICE_ROWS, column_values
+from .._data.rows import Rows
 from .._data.schema import Schema
 from .._data.tables import Source
 from .._data.values import filter_message, is_many
-from ..errors import InvalidArgument
-from ..types import Copies, Count, Key, Message, Parameters, Progress, Written
+from .._names import listed
+from ..errors import InvalidArgument, PermissionDenied, Unimplemented
+from ..types import Copies, Count, Key, Message, Names, Parameters, Progress, Written
 from .copies import counted, weakest
 from .embedding import with_vector
 from .handles import CollectionHandle, remote_of
@@ -69,6 +72,45 @@ async def update(
     """
     fields = {"filter": filter_message(condition, parameters)}
     return await Load(remote_of(self), "Rows/Update", fields, Source(data, ids), key).run(progress)
+
+
+async def modify(
+    self: CollectionHandle,
+    id: int | str,
+    change: Callable[[dict[str, Any]], Mapping[str, object]],
+    *,
+    key: Key | None = None,
+    columns: Names = "*",
+) -> bool:
+    """Reads a row, and sets the columns that `change` returns. Returns whether the row exists.
+
+    If somebody else writes the row in between, it begins again, so no change is lost.
+    """
+    remote, refused = remote_of(self), None
+
+    async def read(schema: Schema) -> tuple[Rows, list[str]]:
+        request = {
+            "ids": ids_message(checked_ids([id], schema), schema),
+            "key": None if key is None else key_message(key, schema),
+            "columns": listed(columns),
+            "options": {"consistency": "strong"},
+            "with_versions": True,
+        }
+        answer = await remote.call("Rows/Get", request)
+        return Rows(answer["rows"], answer, schema), answer["versions"]
+
+    while True:
+        rows, versions = await remote.with_schema(read)
+        if not len(rows):
+            return False
+        if not versions:
+            raise Unimplemented("the server knows no versions of rows; upgrade it")
+        if versions == refused:
+            raise PermissionDenied("the row is not yours to change")
+        row = Source([{**change(rows[0]), "id": id}], None)
+        if (await Load(remote, "Rows/Update", {"versions": versions}, row, key).run(False)).updated:
+            return True
+        refused = versions
 
 
 async def update_where(

@@ -3,6 +3,7 @@
 use super::Registry;
 
 const OTHER: &str = "other/";
+pub(super) const SIGN_OUTS: &str = "out/";
 
 /// What a note is about. The note on a user or a role is dropped with it.
 #[derive(Clone, Copy, Debug)]
@@ -13,6 +14,8 @@ pub enum Topic<'a> {
     Role(&'a str),
     /// Something that only the door knows.
     Other(&'a str),
+    /// The cookies of a user or a key that were signed out.
+    SignOuts(&'a str),
 }
 
 impl Topic<'_> {
@@ -21,6 +24,7 @@ impl Topic<'_> {
             Self::User(name) => format!("user/{name}"),
             Self::Role(name) => format!("role/{name}"),
             Self::Other(name) => format!("{OTHER}{name}"),
+            Self::SignOuts(holder) => format!("{SIGN_OUTS}{holder}"),
         }
     }
 }

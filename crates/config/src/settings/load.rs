@@ -128,6 +128,8 @@ impl Loaded {
             config = Config::parse(&text).map_err(wrong)?;
             origins = Origins::of_file(path, &text);
         }
+        let (of_otel, env): (Vec<_>, Vec<_>) =
+            env.into_iter().partition(|of| of.0.starts_with("OTEL_"));
         for (variable, value) in env {
             let name = variable.strip_prefix(PREFIX).and_then(|name| name.split_once(SEPARATOR));
             if let Some((section, key)) = name {
@@ -142,6 +144,7 @@ impl Loaded {
             origins.set("cluster", key, Origin::Variable((*flag).to_owned()));
         }
         config.check().map_err(|error| origins.named_in(error))?;
+        config.traces.take_variables(&of_otel);
         Ok(Self { config, origins })
     }
 }

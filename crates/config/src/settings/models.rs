@@ -23,6 +23,8 @@ pub struct ModelConfig {
     pub key_header: String,
     /// The authority of the endpoint's certificate; empty: those of the system.
     pub ca_file: PathBuf,
+    /// A proxy through which it is reached, as a URL; empty: none.
+    pub proxy: String,
     /// The collections that may use it.
     #[serde(rename = "for")]
     pub scopes: Vec<Scope>,
@@ -42,8 +44,10 @@ pub struct ModelConfig {
     pub batch_texts: usize,
     /// Bytes of the texts of one call. A longer text goes alone.
     pub batch_bytes: usize,
-    /// Calls at once for rows, and as many for searches.
+    /// Calls at once for rows.
     pub max_calls: usize,
+    /// Calls at once for searches; 0: eight times `max_calls`.
+    pub max_query_calls: usize,
     /// How long one call for rows may take.
     pub timeout_ms: u64,
     /// How long one call for searches may take.
@@ -64,6 +68,7 @@ impl Default for ModelConfig {
             key_file: PathBuf::new(),
             key_header: "authorization".to_owned(),
             ca_file: PathBuf::new(),
+            proxy: String::new(),
             scopes: vec![Scope::Everything],
             query_prefix: String::new(),
             row_prefix: String::new(),
@@ -76,6 +81,7 @@ impl Default for ModelConfig {
             // Mistral takes 16,384 tokens, and most tokens have more than two bytes.
             batch_bytes: 32 * 1024,
             max_calls: 4,
+            max_query_calls: 0,
             // A model on a busy CPU needs a second for each text.
             timeout_ms: 180_000,
             query_timeout_ms: 10_000,
@@ -115,6 +121,14 @@ impl ModelConfig {
         if self.address()?.scheme() == "http" && !self.ca_file.as_os_str().is_empty() {
             return wrong("url", "has no TLS, and ca_file is set");
         }
+        let is_plain = |url: Url| {
+            ["http", "https"].contains(&url.scheme())
+                && url.username().is_empty()
+                && url.password().is_none()
+        };
+        if !self.proxy.is_empty() && !Url::parse(&self.proxy).is_ok_and(is_plain) {
+            return wrong("proxy", "is no URL without a user, such as http://proxy:3128");
+        }
         if self.model.is_empty() {
             return wrong("model", "is empty; give the name that the model has at its endpoint");
         }
@@ -136,6 +150,7 @@ impl ModelConfig {
         within("batch_texts", self.batch_texts, &(1..=2_048))?;
         within("batch_bytes", self.batch_bytes, &(1..=limits::MESSAGE_BYTES_MAX))?;
         within("max_calls", self.max_calls, &(1..=1_024))?;
+        within("max_query_calls", self.max_query_calls, &(0..=8_192))?;
         within("timeout_ms", self.timeout_ms, &(1..=HOUR_MS))?;
         within("query_timeout_ms", self.query_timeout_ms, &(1..=HOUR_MS))?;
         within("attempts", self.attempts, &(1..=100))?;

@@ -3,13 +3,16 @@
 //! These calls block, some of them for minutes.
 
 use crate::catalogue::CatalogueCommand;
-use crate::cluster::{Answers, unanimous};
+use crate::cluster::{Answers, LostRows, unanimous};
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::peers::format::{StoreAsk, from_json};
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_tier::{Owner, StoredPack, TierFigures, Warmed, pack_object};
-use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, NodeId, Result};
+use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, NodeId, Result, RowId, TenantKey};
+
+/// The bytes of the names of lost rows that one verification lists.
+const NAMES_BYTES_MAX: usize = 2 << 20;
 
 /// The outcome of reading packs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,7 +25,7 @@ pub struct StoreVerification {
     pub damaged: Vec<DamagedObject>,
 }
 
-/// A pack that is damaged or missing.
+/// A pack that is damaged, missing, archived or silent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DamagedObject {
     /// Its name in the store.
@@ -33,6 +36,10 @@ pub struct DamagedObject {
     pub collection: String,
     /// What is wrong with it.
     pub problem: String,
+    /// The rows that cannot be read whole. None if no node tells.
+    pub lost_rows: Option<u64>,
+    /// The ids and tenants of the first of them.
+    pub lost: Vec<(RowId, Option<TenantKey>)>,
 }
 
 /// The outcome of warming a collection on one node.
@@ -117,27 +124,80 @@ impl Engine {
         let (tiers, packs) = (self.background().tiers(), self.named_packs(collection, cancel)?);
         // A merge may replace a pack meanwhile, and a sweep must not make it look lost.
         let _holds: Vec<_> = packs.iter().map(|(_, pack)| tiers.hold(&pack.name)).collect();
-        let mut verification = StoreVerification::default();
+        let (mut verification, mut room) = (StoreVerification::default(), NAMES_BYTES_MAX);
         for (id, pack) in &packs {
             let Some(live) = self.catalogue().names().numbered(*id).cloned() else { continue };
             let read = tiers.stream(pack, cancel).try_for_each(|part| match self.is_closed() {
                 true => Err(Error::unavailable("this node is stopping; ask another one")),
                 false => part.and_then(|_| Ok(cancel.check()?)),
             });
-            match read {
-                Ok(()) => {}
-                Err(error) if error.kind() != ErrorKind::Corrupt => return Err(error),
-                Err(error) => verification.damaged.push(DamagedObject {
+            if read.as_ref().is_err_and(|error| error.kind() != ErrorKind::Corrupt) {
+                cancel.check()?;
+                // It is this pack's fault only if the store gives its marker.
+                tiers.check_marker(cancel)?;
+                if self.is_closed() {
+                    return read.map(|()| verification);
+                }
+            }
+            tiers.note_verified(&pack.name, read.as_ref().err());
+            if let Err(error) = read {
+                let rows = self.lost_rows(*id, pack, cancel)?;
+                let lost_rows = rows.as_ref().map(|rows| rows.values().map(|of| of.0).sum());
+                let fits = |(id, key): &(RowId, Option<TenantKey>)| {
+                    let bytes =
+                        id.to_string().len() + key.as_ref().map_or(0, |of| of.to_string().len());
+                    room = room.saturating_sub(bytes + 4);
+                    room > 0
+                };
+                let names = rows.into_iter().flat_map(LostRows::into_values).flat_map(|of| of.1);
+                verification.damaged.push(DamagedObject {
                     object: pack_object(&pack.name),
                     database: live.info.database.clone(),
                     collection: live.info.spec.name.clone(),
                     problem: error.to_string(),
-                }),
+                    lost_rows,
+                    lost: names.take_while(fits).collect(),
+                });
             }
             verification.packs += 1;
             verification.bytes += pack.bytes;
         }
         Ok(verification)
+    }
+
+    /// The rows that are lost with a pack. None unless some node that has it tells.
+    fn lost_rows(
+        &self,
+        collection: CollectionId,
+        pack: &StoredPack,
+        cancel: &Cancel,
+    ) -> Result<Option<LostRows>> {
+        let ask =
+            StoreAsk::Lost { collection, pack: xxhash_rust::xxh3::xxh3_64(pack.name.as_bytes()) };
+        let mut all = LostRows::new();
+        for (node, answer) in self.ask_nodes(self.nodes_of(collection), ask, cancel)? {
+            match answer.and_then(|bytes| from_json::<LostRows>(&bytes)) {
+                Ok(rows) => all.extend(rows),
+                Err(error) => tracing::warn!("node {node} does not tell its lost rows: {error}"),
+            }
+        }
+        Ok(Some(all).filter(|all| !all.is_empty()))
+    }
+
+    /// This node's replicas that are not open, or wait at an update, each with the reason.
+    pub fn closed_shards(&self) -> Vec<(CollectionId, String)> {
+        let late = self.catalogue().late_shards();
+        let reason = |group, hosted: &crate::catalogue::Hosted| match &hosted.opened {
+            Ok(shard) => shard.stall(),
+            Err((_, reason)) => {
+                let stall = late.iter().find(|of| of.group == group).and_then(|of| of.stall());
+                Some(
+                    stall.unwrap_or_else(|| format!("shard {group} could not be opened: {reason}")),
+                )
+            }
+        };
+        let all = self.catalogue().all_hosted().into_iter();
+        all.filter_map(|(group, of)| Some((of.collection, reason(group, &of)?))).collect()
     }
 
     /// Refuses what needs a store, if this node has none.

@@ -102,14 +102,16 @@ impl Catalogue {
     pub(crate) fn before_proposing(
         &self,
         group: GroupId,
-        command: &Bytes,
+        command: Bytes,
         cancel: Option<Cancel>,
-        then: impl FnOnce(Result<Entered>) + Send + 'static,
+        then: impl FnOnce(Result<(Bytes, Entered)>) + Send + 'static,
     ) {
         let open = || self.shards.read().get(&group)?.opened.clone().ok();
         match open() {
-            Some(shard) => shard.before_proposing(command.clone(), cancel, Box::new(then)),
-            None => then(Ok(Entered::default())),
+            Some(shard) => {
+                shard.before_proposing((command, self.level_in_force()), cancel, Box::new(then))
+            }
+            None => then(Ok((command, Entered::default()))),
         }
     }
 }

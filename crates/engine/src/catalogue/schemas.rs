@@ -115,8 +115,12 @@ fn with_declared(
     check_models(from, to)?;
     for column in &mut columns {
         let declared = to.column(&column.name).unwrap_or(column);
+        let mut embed = declared.embed.clone();
+        if let Some((declared, has)) = embed.as_mut().zip(column.embed.as_ref()) {
+            declared.fingerprint.clone_from(&has.fingerprint);
+        }
         (column.kind, column.index, column.vector, column.embed) =
-            (declared.kind, declared.index, declared.vector, declared.embed.clone());
+            (declared.kind, declared.index, declared.vector, embed);
     }
     let mut ids = (next.0..).map(ColumnId);
     let is_new = |column: &&Column| from.column(&column.name).is_none();

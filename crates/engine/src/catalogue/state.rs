@@ -103,6 +103,8 @@ pub(crate) enum CatalogueCommand {
     DropColumn { database: String, collection: String, column: String },
     /// Adds or drops a text index.
     ChangeText { database: String, collection: String, change: TextChange },
+    /// Gives a column with a model its fingerprint, unless it has one.
+    Fingerprint { collection: CollectionId, column: ColumnId, text: String },
     /// Drops a collection and its aliases.
     Drop { database: String, name: String },
     /// Points an alias at a collection.
@@ -148,6 +150,7 @@ impl CatalogueCommand {
             | Self::Restore { .. }
             | Self::Alter { .. }
             | Self::AddColumn { .. }
+            | Self::Fingerprint { .. }
             | Self::SetAlias { .. }
             | Self::HoldLevel { .. }
             | Self::Split { .. }
@@ -393,6 +396,12 @@ impl State {
             CatalogueCommand::ChangeText { database, collection, change } => {
                 let entry = self.existing_entry(&database, &collection)?;
                 entry.set_schema(change.apply(&entry.spec.schema, entry.next_column())?);
+                Ok(CatalogueOutcome::Altered)
+            }
+            CatalogueCommand::Fingerprint { collection, column, text } => {
+                self.entry(collection)?;
+                let entry = self.entry_mut(collection);
+                entry.set_schema(entry.spec.schema.clone().with_fingerprint(column, &text));
                 Ok(CatalogueOutcome::Altered)
             }
             CatalogueCommand::Drop { database, name } => self.drop(&database, &name),

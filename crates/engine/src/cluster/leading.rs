@@ -83,9 +83,9 @@ impl Cluster {
                 Verdict::Refused(failure)
             });
         }
-        let (this, proposed) = (Arc::clone(self), command.clone());
-        self.catalogue.before_proposing(group, &command, cancel, move |ready| match ready {
-            Ok(entered) => this.propose(group, (proposed, entered), done),
+        let this = Arc::clone(self);
+        self.catalogue.before_proposing(group, command, cancel, move |ready| match ready {
+            Ok(ready) => this.propose(group, ready, done),
             Err(error) => done(Verdict::Refused(error.into())),
         });
     }

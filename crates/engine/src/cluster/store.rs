@@ -10,12 +10,23 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster::Freshness;
+use vicinal_segment::SegmentView;
 use vicinal_shard::{Reply, Shard};
 use vicinal_tier::{NodeNames, StoredPack};
-use vicinal_types::{Cancel, CollectionId, Error, GroupId, NodeId, Result};
+use vicinal_types::{Cancel, CollectionId, Error, GroupId, NodeId, Result, RowId, TenantKey};
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The longest time that a job gets, whatever its caller allows.
 const JOB_TIME_MAX: Duration = Duration::from_secs(24 * 3_600);
+
+/// The time of one look at the store's health.
+const LOOK_TIME: Duration = Duration::from_secs(20);
+
+/// The lost rows of one shard and pack that are named. The others are only counted.
+const LOST_NAMES_MAX: usize = 65_536;
+
+/// For each shard, the count of the rows that it has lost with a pack, and the names of the first.
+pub(crate) type LostRows = BTreeMap<u64, (u64, Vec<(RowId, Option<TenantKey>)>)>;
 
 /// Collections that are warmed on request at once. The other store workers stay free for updates.
 const WARMS_MAX: usize = 2;
@@ -53,6 +64,11 @@ impl Cluster {
         if tiers.tend() {
             let tiers = Arc::clone(tiers);
             self.on_store_worker(self.within(JOB_TIME_MAX), Box::new(move |it| tiers.work(it)));
+        }
+        let is_claimed = || self.catalogue.read(|state| state.owner().is_some());
+        if tiers.has_store() && is_claimed() && tiers.wants_look() {
+            let tiers = Arc::clone(tiers);
+            self.on_store_worker(self.within(LOOK_TIME), Box::new(move |it| tiers.look(it)));
         }
         self.sweep_if_due();
     }
@@ -119,6 +135,7 @@ impl Cluster {
             StoreAsk::Names { .. }
             | StoreAsk::Packs { .. }
             | StoreAsk::Marker
+            | StoreAsk::Lost { .. }
             | StoreAsk::Warm { .. } => Vec::new(),
         };
         let cluster = Arc::clone(self);
@@ -171,6 +188,9 @@ impl Cluster {
             StoreAsk::Marker => self.background.tiers().check_marker(cancel).map(|()| Bytes::new()),
             StoreAsk::Names { .. } => self.node_names().map(|names| to_json(&names)),
             StoreAsk::Packs { collection, .. } => self.packs(collection).map(|all| to_json(&all)),
+            StoreAsk::Lost { collection, pack } => {
+                self.lost_rows(collection, pack, cancel).map(|rows| to_json(&rows))
+            }
             StoreAsk::Warm { collection } => self.warm(collection, cancel),
         }
     }
@@ -211,6 +231,31 @@ impl Cluster {
             packs.extend(shard.files().packs().into_iter().map(|pack| (collection, pack)));
         }
         Ok(packs)
+    }
+
+    /// The live rows with a value in a piece that the store does not give whole.
+    fn lost_rows(&self, collection: CollectionId, pack: u64, cancel: &Cancel) -> Result<LostRows> {
+        let mut all = LostRows::new();
+        for (_, shard) in self.replicas(Some(collection))? {
+            for segment in &shard.view().segments {
+                let (SegmentView::Sealed(sealed), Some(far)) = (segment, segment.far()) else {
+                    continue;
+                };
+                if xxh3_64(far.pack.name().as_bytes()) != pack {
+                    continue;
+                }
+                let (pieces, rows) =
+                    (self.background.tiers().lost_pieces(&far.pack, cancel)?, &sealed.file.rows);
+                let is_lost = |row: &u32| far.pieces_of(*row).any(|piece| pieces.contains(&piece));
+                let (count, names) = all.entry(shard.group.0).or_default();
+                for row in (0..rows.len()).filter(|row| sealed.is_live(*row)).filter(is_lost) {
+                    *count += 1;
+                    let name = (names.len() < LOST_NAMES_MAX).then(|| rows.name(row));
+                    names.extend(name.map(|of| (of.id.to_id(), of.key.map(|key| key.to_key()))));
+                }
+            }
+        }
+        Ok(all)
     }
 
     /// The shards of the replicas that the catalogue gives this node, of one collection or of all.

@@ -4,7 +4,7 @@ use crate::journal::Journal;
 use crate::resources::Resources;
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
-use vicinal_types::{Cancel, Quota, Result};
+use vicinal_types::{Cancel, Quota, Result, Version};
 
 /// Applies to all reads and writes of rows through one [handle](crate::CollectionHandle).
 #[derive(Clone, Default)]
@@ -17,6 +17,10 @@ pub struct Terms {
     pub journal: Option<Arc<Journal>>,
     /// Ends the trial of a write's filter. The log takes no deadline.
     pub write_cancel: Option<Cancel>,
+    /// The version that a write expects of each of its rows.
+    pub versions: Option<Arc<[Version]>>,
+    /// A hash of a write's request, which tells a retry from another write with its id.
+    pub digest: Option<std::num::NonZeroU32>,
 }
 
 /// The rates of one key and their use so far. Clones share them.

@@ -84,6 +84,8 @@ pub(crate) enum StoreAsk {
     Names { index: u64 },
     /// The packs in its manifests with their collections, once its catalogue has applied an entry.
     Packs { index: u64, collection: Option<CollectionId> },
+    /// The rows that its replicas have lost with a pack, which is named by the hash of its name.
+    Lost { collection: CollectionId, pack: u64 },
     /// To load a collection into its caches.
     Warm { collection: CollectionId },
 }

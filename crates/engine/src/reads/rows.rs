@@ -97,6 +97,7 @@ impl CollectionHandle {
         Ok(Page {
             rows: fetch(schema, &wanted, sources.iter().copied()),
             keys: None,
+            versions: sources.iter().map(|(rows, row)| rows.versions.get(*row)).collect(),
             next: None,
             missing: lost_lines(&view, fetcher),
             memory,
@@ -211,7 +212,14 @@ fn page(
     let missing = reading.fetcher.iter().flat_map(|of| lost_lines(&reading.view, of)).collect();
     let key = schema.shard_key().filter(|_| only_key(reading.keys.as_deref()).is_none());
     let keys = key.map(|key| fetch_keys(key, sources.clone()));
-    Ok(Page { rows: fetch(schema, &wanted, sources), keys, next, missing, memory })
+    Ok(Page {
+        rows: fetch(schema, &wanted, sources),
+        keys,
+        versions: Vec::new(),
+        next,
+        missing,
+        memory,
+    })
 }
 
 /// The source and the size limits of a page.

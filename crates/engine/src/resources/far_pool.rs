@@ -109,8 +109,10 @@ impl FarPool {
 
     /// A fetcher that waits on the calling thread.
     pub(crate) fn fetcher(&self, reach: Reach, cancel: &Cancel, partial_ok: bool) -> Arc<Fetcher> {
-        let cancel = if partial_ok { cancel.keeping_back(KEPT_BACK) } else { cancel.clone() };
-        Arc::new(Fetcher::new(&self.tiers, reach, cancel))
+        Arc::new(match partial_ok {
+            true => Fetcher::new(&self.tiers, reach, cancel.keeping_back(KEPT_BACK)).sparing_time(),
+            false => Fetcher::new(&self.tiers, reach, cancel.clone()),
+        })
     }
 
     /// Ends the threads. Their requests stop waiting for the store.

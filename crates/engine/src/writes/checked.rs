@@ -1,15 +1,17 @@
 //! A write that has passed validation as a whole, and the commands for its rows.
 
 use crate::handle::row_rule::RowRule;
+use crate::handle::terms::Terms;
 use arrow_array::ArrayRef;
 use bytes::Bytes;
 use std::borrow::Cow;
+use std::num::NonZeroU32;
 use vicinal_filter::RowFilter;
 use vicinal_segment::{RowKeys, RowNames, fixed_keys};
-use vicinal_shard::command::format::{Kind, Part};
+use vicinal_shard::command::format::{Kind, Part, with_digest};
 use vicinal_shard::command::{self, CheckedRows, CheckedUpdate, Header};
 use vicinal_shard::{Selection, Write, validate};
-use vicinal_types::{CollectionSpec, ColumnId, Ids, Result, Schema, TenantKey};
+use vicinal_types::{CollectionSpec, ColumnId, Error, Ids, Result, Schema, TenantKey, Version};
 
 /// A write in stored form.
 pub(super) struct Checked<'a> {
@@ -17,6 +19,9 @@ pub(super) struct Checked<'a> {
     guard: Vec<Part>,
     /// The tenant of the ids of a delete or an update.
     key: Option<&'a TenantKey>,
+    /// The version that it expects of each row.
+    versions: Option<Cow<'a, [Version]>>,
+    digest: Option<NonZeroU32>,
 }
 
 enum Body<'a> {
@@ -61,7 +66,21 @@ impl<'a> Checked<'a> {
                 Body::Update(Cow::Borrowed(&update.rows), validate::update(schema, update)?)
             }
         };
-        Ok(Self { body, guard, key })
+        Ok(Self { body, guard, key, versions: None, digest: None })
+    }
+
+    /// The same write with the versions and the digest that its caller has named.
+    pub(super) fn on_terms(self, schema: &Schema, terms: &'a Terms) -> Result<Self> {
+        let versions = terms.versions.as_deref();
+        match versions.map(|versions| (versions.len(), self.names(schema).map(|of| of.ids.len()))) {
+            Some((_, None)) => Err(Error::invalid("a write by filter takes no versions; give ids")),
+            Some((count, Some(rows))) if count != rows => Err(Error::invalid(format!(
+                "the write has {count} versions for {rows} rows; give one for each id"
+            ))),
+            Some(_) | None => {
+                Ok(Self { versions: versions.map(Cow::Borrowed), digest: terms.digest, ..self })
+            }
+        }
     }
 
     /// The same write. With the column of their texts, an update only fills in its vectors.
@@ -122,7 +141,9 @@ impl<'a> Checked<'a> {
                 Body::Update(Cow::Owned(rows), update.take(places, len))
             }
         };
-        Self { body, guard: self.guard.clone(), key: self.key }
+        let taken = |all: &[Version]| places.iter().map(|at| all[*at as usize]).collect();
+        let versions = self.versions.as_deref().map(taken);
+        Self { body, guard: self.guard.clone(), key: self.key, versions, digest: self.digest }
     }
 
     /// Makes the command.
@@ -130,8 +151,9 @@ impl<'a> Checked<'a> {
     /// # Errors
     /// `Invalid` for the filter of a delete or an update.
     pub(super) fn encode(self, header: &Header, schema: &Schema) -> Result<Bytes> {
-        let Self { body, guard, .. } = self;
-        match body {
+        let Self { body, mut guard, versions, digest, key: _ } = self;
+        guard.extend(versions.map(|versions| command::versions_part(versions.iter().copied())));
+        let command = match body {
             Body::Rows(kind, rows) => Ok(command::encode_rows(header, kind, &rows, guard)),
             Body::Delete(ids) => Ok(command::encode_delete(header, &ids, guard)),
             Body::DeleteWhere(filter) => {
@@ -140,7 +162,8 @@ impl<'a> Checked<'a> {
             Body::Update(rows, update) => {
                 command::encode_update(header, schema, &rows, &update, guard)
             }
-        }
+        };
+        command.map(|command| with_digest(command, digest))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Writes whose vectors a model makes. The engine calls none: it gets the vectors.
 
+use crate::catalogue::CatalogueCommand;
 use crate::handle::CollectionHandle;
 use vicinal_shard::Write;
 use vicinal_types::{ColumnId, Error, Result, Schema};
@@ -28,8 +29,9 @@ impl CollectionHandle {
     /// `Unavailable` if not, and `NotFound` if it was dropped.
     pub fn check_same_models(&self) -> Result<()> {
         let live = self.live()?;
-        let [then, now] = [&self.spec.schema, &live.info.spec.schema]
-            .map(|schema| schema.embeddings().map(|(column, embed)| (column.id, embed)));
+        let [then, now] = [&self.spec.schema, &live.info.spec.schema].map(|schema| {
+            schema.embeddings().map(|(column, embed)| (column.id, embed.to_string()))
+        });
         if then.eq(now) {
             return Ok(());
         }
@@ -37,6 +39,25 @@ impl CollectionHandle {
             "the models of collection `{}` changed while texts were embedded, and nothing was written; try again",
             self.spec.name
         )))
+    }
+
+    /// Gives a column with a model its fingerprint, unless it has one. Returns the one that it has then.
+    /// Below their feature level it keeps none. This blocks.
+    ///
+    /// # Errors
+    /// Those of a change of the catalogue.
+    pub fn record_fingerprint(&self, column: ColumnId, fingerprint: &str) -> Result<String> {
+        let command = CatalogueCommand::Fingerprint {
+            collection: self.id,
+            column,
+            text: fingerprint.to_owned(),
+        };
+        if command.need().level <= self.engine.catalogue().level_in_force() {
+            self.engine.change(command, None)?;
+        }
+        let live = self.live()?;
+        let own = live.info.spec.schema.embeddings().find(|(of, _)| of.id == column);
+        Ok(own.map(|(_, embed)| embed.fingerprint.clone()).unwrap_or_default())
     }
 
     /// Refuses an update that would leave a row with the vector of its former text.

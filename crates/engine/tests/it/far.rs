@@ -3,6 +3,7 @@
 mod failures;
 mod metrics;
 mod moves;
+mod packs;
 mod reads;
 mod replicas;
 mod twins;

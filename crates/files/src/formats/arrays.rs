@@ -177,7 +177,7 @@ fn row_count(rows: &Range<u64>) -> usize {
 impl ArrayTable {
     fn new(arrays: Vec<Array>, mut notes: Vec<String>) -> Self {
         if arrays.iter().any(|array| array.shape.vectors > 1) {
-            notes.push("vectors of zeros at the end of a row are padding, and left out".to_owned());
+            notes.push(crate::values::multi::PADDING.to_owned());
         }
         let fields = arrays.iter().map(Array::field).collect();
         let header =

@@ -2,6 +2,7 @@
 
 mod cells;
 mod read_types;
+mod tensors;
 
 use super::table::{Field, Header, Table};
 use crate::error::{FileError, Result, shown};
@@ -18,6 +19,8 @@ use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::file::metadata::{ColumnChunkMetaData, RowGroupMetaData};
 use std::fs::File;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use tensors::Tensor;
+use vicinal_types::ScalarType;
 
 /// The key under which an export keeps the collection's YAML.
 pub(crate) const DECLARATION: &str = "vicinal.declaration";
@@ -49,6 +52,8 @@ enum Part {
     Whole,
     /// Bytes of fixed length that must not be taken for a uuid.
     Blob,
+    /// A flat list that holds several vectors.
+    Tensor(Tensor),
     /// Vectors inside a struct.
     Member(usize),
     /// The other members of such a struct.
@@ -57,7 +62,7 @@ enum Part {
 
 pub(super) fn parquet(file: File, options: &ReadOptions) -> Result<ArrowTable> {
     let metadata = guarded(|| read_types::metadata(&file))?;
-    let mut table = ArrowTable::new(metadata.schema(), options);
+    let mut table = ArrowTable::new(&read_types::with_extensions(&metadata), options);
     let footer = metadata.metadata().file_metadata();
     let rows = u64::try_from(footer.num_rows()).map_err(FileError::damaged)?;
     let pair =
@@ -175,6 +180,10 @@ fn unread(reason: &str) -> FileError {
 /// A column as one field, or as several if it is a struct with vectors in it.
 fn parts(column: &arrow_schema::Field, options: &ReadOptions) -> Vec<(Field, Part)> {
     let (name, whole) = (column.name(), cells::field(column));
+    if let Some(tensor) = Tensor::of(column, options) {
+        let field = Field { scalar: Some(ScalarType::Json), element: None, ..whole };
+        return vec![(field, Part::Tensor(tensor))];
+    }
     let is_vector = |name: &String| suggests_vectors(name) || options.arrays.contains(name);
     if matches!(column.data_type(), DataType::FixedSizeBinary(_)) && is_vector(name) {
         return vec![(whole, Part::Blob)];
@@ -233,6 +242,7 @@ impl Table for ArrowTable {
         let member = |at: usize| cells::cell(array.as_struct().column(at).as_ref(), self.row);
         match part {
             Part::Whole => cells::cell(array.as_ref(), self.row),
+            Part::Tensor(tensor) => tensor.cell(cells::cell(array.as_ref(), self.row)),
             Part::Blob | Part::Member(_) | Part::Members(_) if array.is_null(self.row) => {
                 Cell::Null
             }

@@ -2,6 +2,7 @@
 
 mod dialect;
 mod heading;
+mod quotes;
 mod record;
 mod sample;
 
@@ -66,6 +67,19 @@ impl CsvTable {
         self.record.is_blank() || ["", "```", "\u{1a}", &self.dialect.header_line].contains(&line)
     }
 
+    /// Tells of the first record behind the file's start whose quotes seem to be text.
+    fn note_quotes(&mut self) {
+        let Dialect { syntax, names, has_doubtful_quotes, .. } = &mut self.dialect;
+        let bytes = self.row.text.as_bytes();
+        if *has_doubtful_quotes && quotes::are_text(&self.record, bytes, *syntax, names.len()) {
+            *has_doubtful_quotes = false;
+            self.header.notes.push(format!(
+                "the quotes in line {} seem to be text, but quotes are taken to enclose fields, also across lines; --quote none makes each line a row",
+                self.row.line
+            ));
+        }
+    }
+
     fn fault(&self) -> Option<String> {
         let (found, expected) = (self.record.spans.len(), self.dialect.names.len());
         if let Some(fault) = self.record.fault {
@@ -108,6 +122,7 @@ impl Table for CsvTable {
         self.text.note_content();
         if !is_plain && self.row.fault.is_none() {
             self.row.fault = self.fault();
+            self.note_quotes();
         }
         if self.record.is_trimmed && !std::mem::replace(&mut self.has_told_of_spaces, true) {
             self.header.notes.push(

@@ -2,7 +2,7 @@
 
 use super::{Choices, Purpose};
 use crate::error::{Result, listed, shown};
-use crate::names::ID;
+use crate::names::{ENVELOPES, ID};
 use crate::options::Side;
 use crate::source::{Column, Source};
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +34,10 @@ pub(super) fn lookup(source: &Source, name: &str, side: Side) -> Option<usize> {
         let rank = likeness(&column.field.name, name).or(is_old.then_some(1))?;
         Some((rank, column.side != side, at))
     });
-    ranked.min().map(|(_, _, at)| at)
+    ranked.min().map(|(_, _, at)| at).or_else(|| {
+        let (_, inner) = name.split_once('.').filter(|(outer, _)| ENVELOPES.contains(outer))?;
+        lookup(source, inner, side)
+    })
 }
 
 /// How near a name in a file is to a wanted one; 0 is the same.
@@ -51,8 +54,16 @@ fn likeness(found: &str, wanted: &str) -> Option<usize> {
 /// As [`lookup`], with an error that lists the columns.
 pub(super) fn find(source: &Source, name: &str, side: Side) -> Result<usize> {
     lookup(source, name, side).ok_or_else(|| {
+        let has_objects = |column: &&Column| {
+            let example = column.profile.examples.text.as_deref().unwrap_or_default();
+            example.split_once('[').is_some_and(|(_, rest)| rest.trim_start().starts_with('{'))
+        };
+        let list = source.columns.all.iter().find(has_objects).filter(|_| source.rows() == Some(1));
+        let advice = list.map_or_else(String::new, |list| {
+            format!("; --rows-in {} takes the rows from that list", list.field.name)
+        });
         source.error(format_args!(
-            "it has no column {}; its columns are {}",
+            "it has no column {}; its columns are {}{advice}",
             shown(name),
             listed(source.column_names())
         ))

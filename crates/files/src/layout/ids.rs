@@ -57,10 +57,15 @@ impl IdSource {
     /// Their values may still repeat.
     pub fn guesses(source: &Source, choices: &Choices, purpose: Purpose<'_>) -> Vec<Self> {
         let series = source.columns.series(candidates(source, choices)).unwrap_or_default();
+        let texts = choices.text.columns.iter().map(|(name, _)| name);
+        let texts = texts.chain(choices.embed.as_ref().map(|embed| &embed.from));
+        let texts: Vec<_> =
+            texts.filter_map(|name| lookup(source, name, source.scalar_side())).collect();
         let is_meant = |at: usize, name: &str| {
             let column = &source.columns.all[at];
             let is_vector = |from: &str| from.split("..").next() == Some(name);
             column.field.name.eq_ignore_ascii_case(name)
+                && !texts.contains(&at)
                 && column.profile.nulls == 0
                 && !column.profile.values.are_all(&[Kind::Float])
                 && !column.is_surely_vectors()

@@ -10,6 +10,9 @@ use vicinal_types::{ElementType, Metric, VectorType};
 /// The shortest vector that a server takes in a list under cosine.
 const LENGTH_MIN: f32 = 1e-15;
 
+/// The note for vectors that are left out. Under `ip` they would outscore all that is negative.
+pub(crate) const PADDING: &str = "vectors of zeros within a row are padding, and left out";
+
 /// The start of a list of at least two vectors.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Glance {
@@ -24,6 +27,9 @@ pub(crate) struct Glance {
 pub(crate) struct List {
     pub(crate) count: u32,
     pub(crate) bytes: Vec<u8>,
+    /// The vectors of zeros that were left out.
+    pub(crate) padding: usize,
+    keeps_zeros: bool,
 }
 
 /// Reads a list of vectors as JSON, NumPy, PyTorch and PostgreSQL write it. `[]` has none.
@@ -58,8 +64,12 @@ pub(crate) fn glance(cell: &Cell<'_>) -> Option<Glance> {
 }
 
 /// The list of a cell. It has none of the faults for which a server would refuse its whole batch.
-pub(crate) fn of_cell(cell: &Cell<'_>, kind: VectorType) -> Result<List, String> {
-    let (mut list, mut floats) = (List::default(), Vec::new());
+pub(crate) fn of_cell(
+    cell: &Cell<'_>,
+    kind: VectorType,
+    keeps_zeros: bool,
+) -> Result<List, String> {
+    let (mut list, mut floats) = (List { keeps_zeros, ..List::default() }, Vec::new());
     let mut add_packed = |number: super::packed::NumberType, bytes: &[u8]| {
         floats.clear();
         number.decode(bytes, &mut floats);
@@ -83,9 +93,13 @@ pub(crate) fn of_cell(cell: &Cell<'_>, kind: VectorType) -> Result<List, String>
 
 impl List {
     fn push(&mut self, floats: &[f32], kind: VectorType) -> Result<(), String> {
-        let (at, element) = (self.count as usize, kind.element());
+        let (at, element) = (self.count as usize + self.padding, kind.element());
+        if !self.keeps_zeros && floats.len() == kind.dim() && floats.iter().all(|x| *x == 0.0) {
+            self.padding += 1;
+            return Ok(());
+        }
         let count_max = MULTI_VECTORS_MAX.min(MULTI_BYTES_MAX / kind.row_bytes());
-        if at == count_max {
+        if self.count as usize == count_max {
             return Err(format!(
                 "it has more than the {count_max} vectors that a row takes; split it into several rows"
             ));
@@ -99,7 +113,7 @@ impl List {
         let stored =
             |x: &f32| if element == ElementType::F16 { f16::from_f32(*x).to_f32() } else { *x };
         if kind.metric() == Metric::Cosine && floats.iter().all(|x| stored(x).abs() < LENGTH_MIN) {
-            return Err(of_vector(at, "it is zero, so it has no cosine; leave padding out"));
+            return Err(of_vector(at, "it is too near to zero to have a cosine; leave it out"));
         }
         vector::encode(floats, element, &mut self.bytes);
         self.count += 1;

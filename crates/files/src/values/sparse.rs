@@ -139,7 +139,11 @@ fn index(text: &str, dim: Option<u32>) -> Result<u32, String> {
     index
         .filter(|index| (first..=last).contains(index))
         .map(|index| index - first)
-        .ok_or_else(|| format!("index {} is no whole number from {first} to {last}", shown(text)))
+        .ok_or_else(|| {
+            let advice = "; map the words to the token ids of their model first, as with tokenizer.convert_tokens_to_ids";
+            let advice = if text.parse::<f64>().is_ok() { "" } else { advice };
+            format!("index {} is no whole number from {first} to {last}{advice}", shown(text))
+        })
 }
 
 fn value(text: &str) -> Result<f32, String> {

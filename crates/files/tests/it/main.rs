@@ -12,5 +12,6 @@ mod multi;
 mod numbers;
 mod outcome;
 mod streams;
+mod texts;
 mod typing;
 mod words;

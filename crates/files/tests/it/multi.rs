@@ -2,9 +2,12 @@
 
 use crate::four::table;
 use crate::outcome::{Outcome, file, read_with, refused, text};
-use arrow_array::ArrayRef;
 use arrow_array::builder::{Float16Builder, ListBuilder};
+use arrow_array::types::Float32Type;
+use arrow_array::{Array as _, ArrayRef, FixedSizeListArray, RecordBatch};
+use arrow_schema::{Field, Schema};
 use half::f16;
+use parquet::arrow::ArrowWriter;
 use std::io::{Cursor, Write as _};
 use std::sync::Arc;
 use vicinal_client::{ElementType, Metric, ScalarType};
@@ -191,10 +194,7 @@ fn a_wrong_list_is_a_bad_row_with_its_reason() {
         ("[[1, 2], [3]]", "vector 2 of the list has 1 numbers, the column takes 2; give all"),
         ("[1, 2]", "two pairs of brackets"),
         ("[[1, NaN]]", "vector 1 of the list: the vector holds NaN"),
-        (
-            "[[1, 2], [0, 0]]",
-            "vector 2 of the list: it is zero, so it has no cosine; leave padding",
-        ),
+        ("[[0, 0], [1e-20, 0]]", "vector 2 of the list: it is too near to zero to have a cosine"),
         (&many, "more than the 4096 vectors that a row takes; split it"),
     ] {
         let csv = format!("id,t\n1,\"[[1, 2], [3, 4]]\"\n2,\n3,\"{list}\"\n");
@@ -210,4 +210,71 @@ fn a_wrong_list_is_a_bad_row_with_its_reason() {
     refused("vector\n\"[1, 2]\"\n\"[3, 4]\"\n\"[[1, 2], [3, 4]]\"\n", "several vectors, where one");
     refused(npy(&[1, 4_097, 2], false, &[1.0; 8_194]), "4097 vectors, and take 1 to 4096");
     refused(npy(&[2, 2, 2, 2], false, &[1.0; 16]), "or to rows × vectors × dimensions");
+}
+
+/// The first vector of each list twice, as a tensor of 2 × 16 in Parquet.
+fn tensors(metadata: &str) -> (Vec<u8>, Vec<Option<List>>) {
+    let rows: Vec<List> =
+        lists()[..3].iter().map(|list| vec![list[0].clone(), vec![0.5; DIM]]).collect();
+    let flat = rows.iter().map(|row| Some(row.concat().into_iter().map(Some)));
+    let array = FixedSizeListArray::from_iter_primitive::<Float32Type, _, _>(flat, 32);
+    let notes = [
+        ("ARROW:extension:name", "arrow.fixed_shape_tensor"),
+        ("ARROW:extension:metadata", metadata),
+    ];
+    let field = Field::new("embedding", array.data_type().clone(), true)
+        .with_metadata(notes.map(|(key, value)| (key.to_owned(), value.to_owned())));
+    let batch = RecordBatch::try_new(Arc::new(Schema::new(vec![field])), vec![Arc::new(array)])
+        .expect("a batch");
+    let mut writer = ArrowWriter::try_new(Vec::new(), batch.schema(), None).expect("a writer");
+    writer.write(&batch).expect("rows");
+    (writer.into_inner().expect("a file"), rows.into_iter().map(Some).collect())
+}
+
+#[test]
+fn a_tensor_of_arrow_keeps_its_shape() {
+    let (bytes, rows) = tensors(r#"{"shape":[2,16]}"#);
+    assert_eq!(found(&text(&bytes)), rows);
+    assert_eq!(found(&stated(&bytes, "embedding", None)), rows);
+    assert_eq!(text(tensors(r#"{"shape":[32]}"#).0).numbers().len(), 96);
+    let (permuted, _) = tensors(r#"{"shape":[2,16],"permutation":[1,0]}"#);
+    let read = read_with(file(permuted).path(), ReadOptions::default(), &Choices::default());
+    assert!(read.is_err() || read.is_ok_and(|read| read.rows.is_empty()));
+}
+
+#[test]
+fn json_is_cut_between_rows_and_not_between_their_vectors() {
+    let pages =
+        lists().into_iter().take(3).enumerate().map(|(at, list)| format!("\"p{at}\": {list:?}"));
+    let read = text(format!("{{{}}}", pages.collect::<Vec<_>>().join(", ")));
+    assert_eq!(found(&read), Vec::from_iter(lists().into_iter().take(3).map(Some)));
+    assert!(read.ids().contains("p2"), "{}", read.ids());
+
+    let read = text(lines(r#"{"nr": "d<id>", "words": "some text", "embeddings": <list>}"#));
+    check(&read, ElementType::F32);
+    assert_eq!(read.rows.text("words", 3), Some("some text"));
+}
+
+#[test]
+fn padding_is_left_out_wherever_it_stands() {
+    let (zero, one) = (vec![0.0, -0.0], vec![-1.0, 2.0]);
+    let list = vec![zero.clone(), one.clone(), zero.clone(), one.clone(), zero];
+    for (bytes, name) in [
+        (crate::four::parquet(vec![("t", arrow(std::slice::from_ref(&list)))]), "t"),
+        (format!("id,t\n1,\"{list:?}\"\n").into_bytes(), "t"),
+        (npy(&[1, 5, 2], false, &list.concat()), "vector"),
+    ] {
+        for metric in [None, Some(Metric::Cosine)] {
+            let read = stated(&bytes, name, metric);
+            assert_eq!(found(&read), [Some(vec![one.clone(); 2])]);
+            read.says("vectors of zeros within a row are padding");
+        }
+    }
+}
+
+#[test]
+fn a_matrix_of_scipy_is_named() {
+    let arrays = ["indices", "indptr", "format", "shape", "data"]
+        .map(|name| (name, npy(&[1], false, &[1.0])));
+    refused(npz(&arrays), "a sparse matrix of SciPy; write its rows as JSON Lines");
 }

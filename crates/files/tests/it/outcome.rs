@@ -35,7 +35,6 @@ pub(crate) fn import(mut source: Source, choices: &Choices) -> Result<Outcome, F
         .unwrap_or(IdSource::Numbers(0));
     let repeats = Repeats::find(&mut source, &ids)?;
     let layout = Layout::new(&mut source, ids, choices, Purpose::Create)?;
-    let notes = [source.notes(), layout.notes.clone()].concat().join("\n");
     let mut reader = Reader::new(source, layout.clone(), repeats);
     let (mut rows, mut bad) = (Rows::new(Vec::<i64>::new()), Vec::new());
     while let Some(chunk) = reader.next_chunk(ChunkSize { rows: 4, bytes: 1 << 20 })? {
@@ -48,6 +47,7 @@ pub(crate) fn import(mut source: Source, choices: &Choices) -> Result<Outcome, F
             }
         }
     }
+    let notes = [reader.source().notes(), layout.notes.clone()].concat().join("\n");
     Ok(Outcome { layout, rows, bad, notes })
 }
 

@@ -10,6 +10,12 @@ use vicinal_types::{Error, Result};
 const TOKEN_BYTES_MAX: usize = 4_000;
 
 impl Auth {
+    /// The cookie in a header `authorization`, if it is one that can be signed out. A token's is not.
+    pub fn own_cookie(header: &HeaderValue) -> Option<Secret> {
+        let Some(Credentials::Cookie(text)) = Credentials::parse(header) else { return None };
+        Some(text.to_owned().into())
+    }
+
     /// Returns the cookie of a caller who was admitted by this header `authorization`. There is none
     /// on an open server, and none for a cookie: it would never end.
     ///

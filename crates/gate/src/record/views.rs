@@ -157,7 +157,8 @@ impl Views {
         let is_due = is_slow || code != Code::Ok || record.trace.is_sampled;
         let is_traced = self.traces.admits(&record.trace, is_due, &*self.clock);
         if is_slow || is_traced {
-            let (items, Facts { filter, attempts, search, bytes, .. }) = (facts.items(), facts);
+            let (items, Facts { filter, attempts, search, bytes, is_json, trace_state, .. }) =
+                (facts.items(), facts);
             let ended = Arc::new(Ended {
                 id: record.id,
                 rpc: record.rpc,
@@ -168,6 +169,8 @@ impl Views {
                     .saturating_sub(micros(record.journal.age())),
                 code,
                 is_slow,
+                is_json,
+                trace_state,
                 collection: record.collection.get().cloned(),
                 journal: Arc::clone(&record.journal),
                 notes,

@@ -128,10 +128,11 @@ export function editUser(context, user) {
     const answer = await (user
       ? call("Access.UpdateUser", { name, roles: { values: roles }, claims: { values: claims }, password })
       : call("Access.CreateUser", { name, roles, claims, password }));
-    if (password && (isOpen(context.caller) || context.caller.caller === `user:${name}`)) await signIn({ user: name, password });
+    if (password && isOpen(context.caller)) await signIn({ user: name, password });
     finish(context, user ? "The user is changed." : "The user is made.", answer.warnings);
   };
-  const body = html`${holderFields(context, user)}${passwordFields(user ? "Leave it empty to keep the old one." : "At least 8 bytes.", !user)}`;
+  const isOwn = user && context.caller.caller === `user:${user.name}`;
+  const body = html`${holderFields(context, user)}${!isOwn && passwordFields(user ? "Leave it empty to keep the old one." : "At least 8 bytes.", !user)}`;
   ask({ title: user ? `Edit the user ${user.name}` : "New user", body, verb: user ? "Save" : "Make user", run });
 }
 
@@ -140,11 +141,13 @@ export function changePassword({ caller }) {
   /** @param {Form} form */
   const run = async (form) => {
     const password = passwordOf(form) ?? "";
-    await call("Access.ChangePassword", { password });
+    await call("Access.ChangePassword", { password, oldPassword: form.text("old") });
     await signIn({ user: caller.slice("user:".length), password });
     announce("The password is changed.");
   };
-  ask({ title: "Change your password", body: passwordFields("Your other browsers are signed out.", true), verb: "Save", run });
+  const body = html`<${Field} label="Old password" name="old" type="password" autocomplete="current-password" required />
+    ${passwordFields("Your other browsers are signed out.", true)}`;
+  ask({ title: "Change your password", body, verb: "Save", run });
 }
 
 /** @param {Context} context */

@@ -2,7 +2,7 @@
 
 import { send } from "../lib/api.js";
 import { isVector, keyOf, shardKey } from "../lib/catalogue.js";
-import { compact, JsonText } from "../lib/json.js";
+import { compact, JsonText, stringify } from "../lib/json.js";
 import { html, useId, useState } from "../lib/view.js";
 import { Check } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
@@ -10,8 +10,40 @@ import { briefId, longTextOf } from "../parts/values.js";
 
 /** The new text of each touched column, or null. @typedef {Map<string, string | null>} Edits */
 
+/** @param {CollectionPage} page @param {Row} shown @param {() => void} onSaved */
+export const editAnew = (page, shown, onSaved) =>
+  reread(page, shown).then(({ row }) => editRow(page, row, onSaved), (error) => announce(error.message));
+
+/** @param {CollectionPage} page @param {Row} row */
+async function reread({ place, described }, row) {
+  const columns = Object.keys(row).filter((name) => name !== "id");
+  const wanted = { ids: [row.id], key: keyOf(described, row), columns, consistency: "strong" };
+  const { rows, versions } = await send(place, "get", { ...wanted, with_versions: true }).catch((error) => {
+    if (error.message.includes("feature level")) return send(place, "get", wanted);
+    throw error;
+  });
+  if (!rows[0]) throw new Error("The row is gone.");
+  return { row: rows[0], versions };
+}
+
+/** @param {CollectionPage} page @param {Row} before @param {Record<string, unknown>} values */
+async function update(page, before, values) {
+  let refused;
+  for (let saves = 0; saves < 10; saves++) {
+    const { row, versions } = await reread(page, before);
+    const changed = Object.keys(values).filter((name) => stringify(row[name]) !== stringify(before[name]));
+    if (changed.length) throw new Error(`Somebody else has changed ${changed.join(", ")}. Edit the row again.`);
+    if (saves && versions?.[0] === refused) throw new Error("The row is not yours to change.");
+    const { updated, copies } = await send(page.place, "update", { rows: [{ id: row.id, ...values }], key: keyOf(page.described, row), versions });
+    if (updated || copies?.pending) return;
+    refused = versions?.[0];
+  }
+  throw new Error("The row changes all the time. Save again.");
+}
+
 /** @param {CollectionPage} page @param {Row | undefined} row none for a new one @param {() => void} onSaved */
-export function editRow({ place, described }, row, onSaved) {
+export function editRow(page, row, onSaved) {
+  const { place, described } = page;
   const { spec, sparse, multi, types } = described;
   const nullable = [...spec.columns, ...spec.vectors, ...(sparse?.columns ?? []), ...(multi?.columns ?? [])].filter((column) => column.nullable);
   const names = Object.keys(types).filter((name) => !row || (name !== "id" && name !== shardKey(described) && Object.hasOwn(row, name)));
@@ -25,15 +57,14 @@ export function editRow({ place, described }, row, onSaved) {
       const { inserted, copies } = await send(place, "insert", { rows: [values] });
       if (!inserted && !copies?.pending) throw new Error("A row with this id exists already.");
     } else if (edits.size) {
-      const { updated, copies } = await send(place, "update", { rows: [{ id: row.id, ...values }], key: keyOf(described, row) });
-      if (!updated && !copies?.pending) throw new Error("The row is gone, or not yours to change.");
+      await update(page, row, values);
     }
     announce(edits.size ? "The row is saved." : "Nothing was changed.");
     onSaved();
   };
   const note = row ? "Only the columns that you change are written." : "A column that you leave alone gets its default, or null.";
   const made = spec.vectors.map(({ name, embed }) => embed && `A model makes ${name} of ${embed.from}, unless you give it. `);
-  ask({ title: row ? `Edit row ${briefId(row.id)}` : "New row", body: html`<p class="muted">${note} ${made}</p>${fields}`, verb: "Save", run: save });
+  ask({ title: row ? `Edit row ${briefId(row.id)}` : "New row", body: html`<p class="muted">${note} ${made}</p>${fields}`, verb: "Save", run: save, hasEdits: () => edits.size > 0 });
 }
 
 /** @param {{ name: string, type: string, stored: unknown, isNullable: boolean, edits: Edits }} props */
@@ -43,7 +74,7 @@ function Editor({ name, type, stored, isNullable, edits }) {
   const [{ text, isNull }, setState] = useState({ text: before ?? "", isNull: before === null });
   /** @param {string} text @param {boolean} isNull */
   const set = (text, isNull) => {
-    const after = isNull ? null : text;
+    const after = isNull ? null : withLineEnds(text, before ?? "");
     if (after === before || (before === undefined && after === "" && type !== "string")) edits.delete(name);
     else edits.set(name, after);
     setState({ text, isNull });
@@ -59,6 +90,17 @@ function Editor({ name, type, stored, isNullable, edits }) {
     <${isLong ? "textarea" : "input"} id=${id} class=${type === "string" ? "" : "mono"} rows=${isLong ? lines : undefined} spellcheck=${false}
       value=${isNull ? "" : text} placeholder=${isNull ? "null" : exampleOf(type)} onInput=${(/** @type {Typed} */ event) => set(event.currentTarget.value, false)} />
   </div>`;
+}
+
+/** A field turns all line ends into \n. This puts them back. @param {string} typed @param {string} stored */
+function withLineEnds(typed, stored) {
+  if (!stored.includes("\r")) return typed;
+  const [ends, old, lines] = [stored.match(/\r\n|\r|\n/g) ?? [], stored.split(/\r\n|\r|\n/), typed.split(/\r\n|\r|\n/)];
+  const added = lines.length - old.length;
+  const same = lines.findIndex((line, at) => line !== old[at]);
+  /** @param {number} at */
+  const endOf = (at) => (same < 0 || at < same ? ends[at] : at - added >= same ? ends[at - added] : undefined) ?? ends[0];
+  return lines.map((line, at) => (at ? endOf(at - 1) + line : line)).join("");
 }
 
 /** @param {string} type */

@@ -9,7 +9,7 @@ import { html, useEffect, useState } from "../lib/view.js";
 import { Fold, shown } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
 import { brief, briefId, tellingColumns, Value } from "../parts/values.js";
-import { editRow } from "./row-editor.js";
+import { editAnew } from "./row-editor.js";
 
 const SIMILAR_ROWS = 8;
 
@@ -35,7 +35,7 @@ export function RowPanel(props) {
     const columns = Object.entries(described.types).filter(([name]) => (name !== "id" || briefId(id) !== id) && Object.hasOwn(row, name));
     return html`<div class="line">
         ${may(caller, "write", place) && html`
-          <button type="button" class="small" onClick=${() => editRow(props, row, changed)}>Edit</button>
+          <button type="button" class="small" onClick=${() => editAnew(props, row, changed)}>Edit</button>
           <button type="button" class="small" onClick=${() => deleteRow(place, { id, key: query.key }, onChange)}>Delete</button>`}
         ${hasVectors(described) && html`
           <button type="button" class="small" aria-pressed=${withVectors} onClick=${() => setWithVectors(!withVectors)}>Vectors</button>

@@ -10,6 +10,7 @@ import { Problem } from "./basics.js";
  * @property {View} body may have named inputs
  * @property {string} [verb] the button that runs it; without one the dialog only informs
  * @property {boolean} [isDangerous]
+ * @property {() => boolean} [hasEdits] Escape then asks first
  * @property {(form: Form) => unknown} [run] the dialog stays, with the error, if this fails
  */
 
@@ -42,7 +43,7 @@ export function formOf(element) {
 }
 
 /** @param {{ question: Question, remove: () => void }} props */
-function Dialog({ question: { title, body, verb, isDangerous, run }, remove }) {
+function Dialog({ question: { title, body, verb, isDangerous, hasEdits, run }, remove }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const action = useAction();
   useLayoutEffect(() => dialog.current?.showModal(), []);
@@ -56,7 +57,11 @@ function Dialog({ question: { title, body, verb, isDangerous, run }, remove }) {
     });
   };
   // While the request runs, closing would hide its error.
-  const cancel = (/** @type {Event} */ event) => action.isBusy && event.preventDefault();
+  const cancel = (/** @type {Event} */ event) => {
+    if (action.isBusy || hasEdits?.()) event.preventDefault();
+    if (action.isBusy || !hasEdits?.()) return;
+    ask({ title: "Drop your changes?", body: html`<p>They are not saved.</p>`, verb: "Drop changes", isDangerous: true, run: () => dialog.current?.close() });
+  };
   return html`<dialog ref=${dialog} aria-label=${title} onClose=${remove} onCancel=${cancel}>
     <form class="stack" onSubmit=${submit}>
       <h2>${title}</h2>

@@ -342,7 +342,14 @@ fn embedding_of(given: &RawValue) -> Result<v1::Embedding, String> {
     if model.is_empty() {
         return Err("`model` is empty; \"none\" in place of the object takes it away".to_owned());
     }
-    Ok(v1::Embedding { model, from, own_name, query_prefix, row_prefix })
+    Ok(v1::Embedding {
+        model,
+        from,
+        own_name,
+        query_prefix,
+        row_prefix,
+        fingerprint: String::new(),
+    })
 }
 
 fn embed_schema(generator: &mut SchemaGenerator) -> Schema {

@@ -18,6 +18,9 @@ pub(super) struct Get {
     /// The rows to read.
     #[schemars(with = "Vec<Id>")]
     ids: Raw,
+    /// Also return the version of each row, for a write on that condition.
+    #[serde(default)]
+    with_versions: bool,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
@@ -48,6 +51,9 @@ pub(super) struct Got<'a> {
     rows: Vec<Row<'a>>,
     /// The type of `id` and of each column.
     types: Types,
+    /// With `with_versions`: one for each row.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    versions: Option<Vec<String>>,
     #[serde(flatten)]
     extent: Extent,
 }
@@ -107,10 +113,12 @@ pub(super) async fn get(
         ids: Some(ids),
         columns: shown.names(),
         options,
+        with_versions: get.with_versions,
     };
-    let v1::GetResponse { rows, missing_rows, read_at } = asked.send(request).await?;
-    let extent = Extent::new(missing_rows, &read_at);
-    Ok(page(&schema, (rows, extent), encoded.get(), |got| to_json(&got)))
+    let v1::GetResponse { rows, missing_rows, read_at, versions } = asked.send(request).await?;
+    let (extent, versions) =
+        (Extent::new(missing_rows, &read_at), get.with_versions.then_some(versions));
+    Ok(page(&schema, (rows, extent), encoded.get(), |got| to_json(&Got { versions, ..got })))
 }
 
 pub(super) async fn scroll(
@@ -155,7 +163,12 @@ fn page(
 ) -> Reply {
     let rows = rows.unwrap_or_default();
     let table = Table::new(schema, rows.ids.as_ref(), &rows.columns, encoding);
-    let got = Got { rows: table.rows(), types: types_of(schema, |name| table.has(name)), extent };
+    let got = Got {
+        rows: table.rows(),
+        types: types_of(schema, |name| table.has(name)),
+        versions: None,
+        extent,
+    };
     let text = aside(rows.encoded_len(), || write(got)).into();
     Reply::Json { text, has_vectors: table.has_vectors() }
 }

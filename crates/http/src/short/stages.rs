@@ -324,6 +324,7 @@ pub(super) async fn look_up(
         let ((database, collection), options) = (asked.names(), options.cloned());
         let columns = vec![column.clone()];
         let request = v1::GetRequest {
+            with_versions: false,
             key: key.clone(),
             database,
             collection,

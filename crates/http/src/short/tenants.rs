@@ -84,5 +84,9 @@ pub(super) async fn drop_tenant(
     let request =
         v1::DropTenantRequest { database, collection, key: Some(tenant.value()), options };
     let v1::DropTenantResponse { deleted, positions, copies } = asked.send(request).await?;
-    Ok(Reply::of(&Deleted { deleted, safety: Acknowledged::new(&positions, copies) }))
+    Ok(Reply::of(&Deleted {
+        deleted,
+        left_out: None,
+        safety: Acknowledged::new(&positions, copies),
+    }))
 }

@@ -50,6 +50,14 @@ pub(super) struct Delete {
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
+pub(super) struct Expected {
+    /// One for each row or id, from a get with `with_versions`. A row is written only if it still has
+    /// that version. The empty text expects that there is no row.
+    versions: Vec<String>,
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
 pub(super) struct Flush {
     /// Also wait until every segment has its index.
     wait_indexed: bool,
@@ -77,7 +85,8 @@ pub(super) struct Upserted {
 #[derive(Serialize, JsonSchema)]
 pub(super) struct Updated {
     updated: u64,
-    /// The places in `rows`, from 0, of those that do not exist or do not pass the filter.
+    /// The places in `rows`, from 0, of those that do not exist, do not pass the filter or have another
+    /// version.
     missing: Vec<u32>,
     #[serde(flatten)]
     safety: Acknowledged,
@@ -86,6 +95,9 @@ pub(super) struct Updated {
 #[derive(Serialize, JsonSchema)]
 pub(super) struct Deleted {
     pub(super) deleted: u64,
+    /// With `versions`: the places in `ids`, from 0, of those that have not that version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) left_out: Option<Vec<u32>>,
     #[serde(flatten)]
     pub(super) safety: Acknowledged,
 }
@@ -149,13 +161,21 @@ pub(super) async fn upsert(
     asked: Asked,
     rows: Rows,
     Upsert { condition, parameters, existing_only }: Upsert,
+    Expected { versions }: Expected,
     writing: Writing,
 ) -> Result<Reply> {
     let condition = filter_of(condition, parameters.as_deref())?;
     let rows = Some(rows.batch(&asked).await?);
     let ((database, collection), options) = (asked.names(), asked.options(&writing));
-    let request =
-        v1::UpsertRequest { database, collection, rows, options, condition, existing_only };
+    let request = v1::UpsertRequest {
+        database,
+        collection,
+        rows,
+        options,
+        condition,
+        existing_only,
+        versions,
+    };
     let v1::UpsertResponse { inserted, replaced, left_out, positions, copies } =
         asked.send(request).await?;
     Ok(Reply::of(&Upserted {
@@ -171,6 +191,7 @@ pub(super) async fn update(
     update: Update,
     keyed: Keyed,
     filtered: Filtered,
+    Expected { versions }: Expected,
     writing: Writing,
 ) -> Result<Reply> {
     let key = asked.tenant(keyed.key.as_deref()).await?.as_ref().map(Tenant::value);
@@ -190,7 +211,8 @@ pub(super) async fn update(
         _ => return Err(Error::invalid("give either `rows`, or `values` and `filter`")),
     };
     let ((database, collection), options) = (asked.names(), asked.options(&writing));
-    let request = v1::UpdateRequest { key, database, collection, ids, filter, columns, options };
+    let request =
+        v1::UpdateRequest { key, database, collection, ids, filter, columns, options, versions };
     let v1::UpdateResponse { updated, missing, positions, copies } = asked.send(request).await?;
     Ok(Reply::of(&Updated { updated, missing, safety: Acknowledged::new(&positions, copies) }))
 }
@@ -200,6 +222,7 @@ pub(super) async fn delete(
     delete: Delete,
     keyed: Keyed,
     filtered: Filtered,
+    Expected { versions }: Expected,
     writing: Writing,
 ) -> Result<Reply> {
     let key = asked.tenant(keyed.key.as_deref()).await?.as_ref().map(Tenant::value);
@@ -210,9 +233,11 @@ pub(super) async fn delete(
         _ => return Err(Error::invalid("give either `ids` or `filter`")),
     };
     let ((database, collection), options) = (asked.names(), asked.options(&writing));
-    let request = v1::DeleteRequest { key, database, collection, ids, options, filter };
-    let v1::DeleteResponse { deleted, positions, copies } = asked.send(request).await?;
-    Ok(Reply::of(&Deleted { deleted, safety: Acknowledged::new(&positions, copies) }))
+    let has_versions = !versions.is_empty();
+    let request = v1::DeleteRequest { key, database, collection, ids, options, filter, versions };
+    let v1::DeleteResponse { deleted, positions, copies, left_out } = asked.send(request).await?;
+    let left_out = has_versions.then_some(left_out);
+    Ok(Reply::of(&Deleted { deleted, left_out, safety: Acknowledged::new(&positions, copies) }))
 }
 
 pub(super) async fn flush(asked: Asked, Flush { wait_indexed }: Flush) -> Result<Reply> {

@@ -18,7 +18,7 @@ use vicinal_types::{Clock as _, SystemClock, limits};
 /// Chunks that the reader is ahead of the writer.
 const READ_AHEAD: usize = 2;
 
-/// Rows of a batch that a model embeds. A batch that fails is embedded again as a whole.
+/// Rows of a batch that a model embeds. It must be done within the time of a request.
 const EMBEDDED_ROWS: usize = 256;
 
 /// The good rows of the files, from the thread that reads them.

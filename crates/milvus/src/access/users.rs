@@ -99,7 +99,12 @@ pub(crate) async fn select_user(
 /// Sets the password of another user, or else the caller's.
 async fn set_password(cx: &Context, other: Option<String>, new: String) -> Outcome<()> {
     let Some(name) = other else {
-        cx.native.change_password(v1::ChangePasswordRequest { password: new }).await?;
+        cx.native
+            .change_password(v1::ChangePasswordRequest {
+                password: new,
+                old_password: String::new(),
+            })
+            .await?;
         return Ok(());
     };
     let request = v1::UpdateUserRequest { name, password: Some(new), ..Default::default() };

@@ -185,6 +185,7 @@ impl Reader<'_> {
 
     async fn get(&self, keys: v1::Ids, columns: &[String]) -> Outcome<Rows> {
         let request = v1::GetRequest {
+            with_versions: false,
             database: self.view.database().to_owned(),
             collection: self.view.name().to_owned(),
             ids: Some(keys),

@@ -1,11 +1,13 @@
 //! Upserts that set only the fields that they bring.
 //!
-//! As in Milvus, the stored rows are read first. Everything is checked before the first write.
+//! As in Milvus, the stored rows are read first. Everything is checked before the first write. A write
+//! that depends on what was read expects the versions of its rows. Those that have changed meanwhile are
+//! read and written again.
 
 use super::arrays::Operations;
 use super::batch::{Batch, Keys};
-use super::cells::{Cells, Column};
-use super::writer::Writer;
+use super::cells::Column;
+use super::writer::{Expecting, Writer};
 use super::{dynamic, fields};
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
@@ -15,7 +17,18 @@ use vicinal_api::v1;
 /// Rows that are read at once. With a JSON object of the largest size each, they fit a message.
 const READ_ROWS_MAX: usize = 512;
 
-/// Updates the rows that the partition has, and adds the others. Returns the keys of all.
+/// A key that has no row to read, and cannot be added so many times, is hidden by a row rule.
+const HIDDEN_ROUNDS: u32 = 3;
+
+/// What one round is to write. Each write has the places of its rows in the request.
+#[derive(Default)]
+struct Round {
+    updates: Vec<(Vec<usize>, Expecting)>,
+    new_rows: Vec<usize>,
+}
+
+/// Updates the rows that exist in whichever partition they are, and adds the others to this one. Returns
+/// the keys of all.
 pub(super) async fn upsert(
     cx: &Context,
     view: &View,
@@ -24,73 +37,99 @@ pub(super) async fn upsert(
 ) -> Outcome<Keys> {
     dynamic::check_undeclared(view, &batch.columns)?;
     batch.columns.retain(|column| !dynamic::is_empty(view, column));
-    let is_merged =
-        |name: &String| view.dynamic_column.as_ref() == Some(name) || operations.of(name).is_some();
-    let names = batch.columns.iter().map(|column| column.name.clone()).filter(is_merged);
-    let names = Vec::from_iter(names.chain(view.partition_column.clone()));
-
-    let (mut updates, mut new_rows) = (Vec::new(), Vec::new());
-    for rows in Vec::from_iter(0..batch.keys.len()).chunks(READ_ROWS_MAX) {
-        let stored = read(cx, view, batch.keys.pick(rows), &names).await?;
-        let places = stored.keys.places();
-        let (mut old_rows, mut found) = (Vec::new(), Vec::new());
-        for (row, key) in rows.iter().zip(batch.keys.pick(rows).iter()) {
-            match places.get(&key).filter(|at| is_within(view, &stored, **at, partition)) {
-                Some(at) => {
-                    old_rows.push(*row);
-                    found.push(*at);
-                }
-                None => new_rows.push(*row),
+    let has_versions = cx.native.has_versions(&view.collection);
+    let (mut writer, mut open) = (Writer::once(cx, view), Vec::from_iter(0..batch.keys.len()));
+    let mut refusals = vec![0; open.len()];
+    for round in 0.. {
+        let planned = plan((cx, view), (&batch, &open), operations, has_versions).await;
+        let Round { updates, new_rows } = planned.map_err(|failure| writer.failed(failure))?;
+        open.clear();
+        if !new_rows.is_empty() {
+            let mut new = batch.pick(&new_rows);
+            new.columns.extend(fields::partition(view, partition, new_rows.len()));
+            new.columns.extend(fields::expiry(cx, view, new_rows.len()));
+            if view.is_auto_id {
+                new.keys = writer.new_keys(new_rows.len()).await?;
+                batch.keys.put(&new_rows, new.keys.clone());
+                writer.insert(new).await?;
+            } else {
+                open.extend(writer.add(new).await?.into_iter().map(|at| new_rows[at]));
+                open.iter().for_each(|row| refusals[*row] += 1);
             }
         }
-        let mut update = merged(batch.pick(&old_rows), &stored.pick(&found), operations)?;
-        update.columns.extend(fields::expiry(cx, view, old_rows.len()));
-        updates.extend(Some(update).filter(|update| !update.columns.is_empty()));
-    }
-
-    let mut writer = Writer::once(cx, view);
-    if !new_rows.is_empty() {
-        fields::check_whole(view, &batch.columns)?;
-        let mut new = batch.pick(&new_rows);
-        new.columns.extend(fields::partition(view, partition, new_rows.len()));
-        new.columns.extend(fields::expiry(cx, view, new_rows.len()));
-        if view.is_auto_id {
-            new.keys = writer.new_keys(new_rows.len()).await?;
-            batch.keys.put(&new_rows, new.keys.clone());
-            writer.insert(new).await?;
-        } else {
-            writer.upsert(new).await?;
+        let hidden = open.iter().filter(|row| refusals[**row] >= HIDDEN_ROUNDS).count();
+        for (rows, update) in updates {
+            open.extend(writer.update(update).await?.into_iter().map(|at| rows[at]));
         }
-    }
-    for update in updates {
-        writer.update(update).await?;
+        writer.check_none_hidden(hidden)?;
+        if open.is_empty() {
+            break;
+        }
+        writer.pause_after_conflict(round, open.len()).await?;
     }
     Ok(batch.keys)
 }
 
-async fn read(cx: &Context, view: &View, keys: Keys, columns: &[String]) -> Outcome<Batch> {
+/// Reads some rows of the request, and checks what is to be written.
+async fn plan(
+    (cx, view): (&Context, &View),
+    (batch, open): (&Batch, &[usize]),
+    operations: &Operations,
+    has_versions: bool,
+) -> Outcome<Round> {
+    let is_merged =
+        |name: &String| view.dynamic_column.as_ref() == Some(name) || operations.of(name).is_some();
+    let names = Vec::from_iter(batch.columns.iter().map(|of| of.name.clone()).filter(is_merged));
+    // An update that only sets fields loses nothing, whatever has come before it.
+    let (with_versions, mut round) = (has_versions && !names.is_empty(), Round::default());
+    for rows in open.chunks(READ_ROWS_MAX) {
+        let keys = batch.keys.pick(rows);
+        let (stored, versions) = read((cx, view), keys.clone(), &names, with_versions).await?;
+        let (places, mut old_rows, mut found) = (stored.keys.places(), Vec::new(), Vec::new());
+        for (row, key) in rows.iter().zip(keys.iter()) {
+            match places.get(&key) {
+                Some(at) => {
+                    old_rows.push(*row);
+                    found.push(*at);
+                }
+                None => round.new_rows.push(*row),
+            }
+        }
+        let mut update = merged(batch.pick(&old_rows), &stored.pick(&found), operations)?;
+        update.columns.extend(fields::expiry(cx, view, old_rows.len()));
+        if !update.columns.is_empty() {
+            let versions = found.iter().filter_map(|at| versions.get(*at).cloned()).collect();
+            round.updates.push((old_rows, Expecting { batch: update, versions }));
+        }
+    }
+    if !round.new_rows.is_empty() {
+        fields::check_whole(view, &batch.columns)?;
+    }
+    Ok(round)
+}
+
+async fn read(
+    (cx, view): (&Context, &View),
+    keys: Keys,
+    columns: &[String],
+    with_versions: bool,
+) -> Outcome<(Batch, Vec<String>)> {
     let request = v1::GetRequest {
         database: view.database().to_owned(),
         collection: view.name().to_owned(),
         ids: Some(keys.into_message()),
         columns: columns.to_vec(),
+        with_versions,
         ..v1::GetRequest::default()
     };
-    let rows = cx.native.get(request).await?.rows.unwrap_or_default();
+    let v1::GetResponse { rows, versions, .. } = cx.native.get(request).await?;
+    let rows = rows.unwrap_or_default();
     let keys = Keys::of_message(rows.ids);
     let found = Vec::from_iter(rows.columns.into_iter().filter_map(Column::of_answer));
     if keys.len() > 0 && found.len() != columns.len() {
         return Err(Failure::new(Code::SchemaMismatch, "the fields were changed meanwhile"));
     }
-    Ok(Batch { keys, columns: found })
-}
-
-fn is_within(view: &View, stored: &Batch, row: usize, partition: i32) -> bool {
-    let is_it = |column: &&Column| view.partition_column.as_ref() == Some(&column.name);
-    match stored.columns.iter().find(is_it).map(|column| &column.cells) {
-        Some(Cells::Ints(numbers)) => numbers[row] == i64::from(partition),
-        _ => true,
-    }
+    Ok((Batch { keys, columns: found }, versions))
 }
 
 /// Joins the columns that were read with those of the request. Both have the same rows.

@@ -22,19 +22,30 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The vectors that one update copies. Our limit is twice that, and also counts texts.
 const UPDATE_BYTES_MAX: usize = 96 << 20;
 
+/// The longest wait before rows that others have changed are read again. It is drawn, and its bound
+/// doubles with each round up to this.
+const CONFLICT_PAUSE_MAX_US: u64 = 64_000;
+
+/// Rows, and the version that each must still have. Without versions any will do.
+pub(super) struct Expecting {
+    pub(super) batch: Batch,
+    pub(super) versions: Vec<String>,
+}
+
 pub(super) struct Writer<'a> {
     cx: &'a Context,
     view: &'a View,
     /// Whether the whole request can be sent again without harm.
     is_repeatable: bool,
     rows_written: usize,
+    began_micros: u64,
 }
 
 type Handler<Q, A> = fn(&Native, Q) -> Boxed<'static, Result<A>>;
 
 impl<'a> Writer<'a> {
     pub(super) fn repeatable(cx: &'a Context, view: &'a View) -> Self {
-        Self { cx, view, is_repeatable: true, rows_written: 0 }
+        Self { cx, view, is_repeatable: true, rows_written: 0, began_micros: cx.unix_micros() }
     }
 
     /// For a request that must not be applied twice.
@@ -82,29 +93,85 @@ impl<'a> Writer<'a> {
             let request =
                 v1::UpsertRequest { database, collection, rows, options, ..Default::default() };
             let hidden = self.send(request, Native::upsert).await?.left_out.len();
-            self.note_written(count, hidden, "their keys belong to rows that your row rule hides")?;
+            self.rows_written += count - hidden;
+            self.check_none_hidden(hidden)?;
         }
         Ok(())
     }
 
-    /// Sets columns. A row that was deleted meanwhile stays deleted.
-    pub(super) async fn update(&mut self, batch: Batch) -> Outcome<()> {
+    /// Adds the rows whose keys have none. Returns the places of the others.
+    pub(super) async fn add(&mut self, batch: Batch) -> Outcome<Vec<usize>> {
+        let (mut taken, mut first) = (Vec::new(), 0);
+        for rows in batch.parts(limits::WRITE_ROWS_MAX) {
+            let (count, (database, collection, options)) =
+                (count(rows.ids.as_ref()), self.target());
+            // Unlike an insert, this tells its outcome in every mode of replication.
+            let has_versions = self.cx.native.has_versions(&self.view.collection);
+            let (rows, versions) =
+                (Some(rows), vec![String::new(); if has_versions { count } else { 0 }]);
+            let request = v1::UpsertRequest {
+                database,
+                collection,
+                rows,
+                options,
+                versions,
+                ..Default::default()
+            };
+            let left_out = self.send(request, Native::upsert).await?.left_out;
+            self.rows_written += count - left_out.len();
+            taken.extend(left_out.into_iter().map(|at| first + at as usize));
+            first += count;
+        }
+        Ok(taken)
+    }
+
+    /// Sets columns. Returns the places of the rows that have not the expected version. Without versions,
+    /// a row that was deleted meanwhile stays deleted.
+    pub(super) async fn update(
+        &mut self,
+        Expecting { batch, versions }: Expecting,
+    ) -> Outcome<Vec<usize>> {
         let row_bytes: usize = self.view.fields.iter().map(|of| of.dim * size_of::<f32>()).sum();
         let rows_max = (UPDATE_BYTES_MAX / row_bytes.max(1)).clamp(1, limits::WRITE_ROWS_MAX);
+        let (mut changed, mut first) = (Vec::new(), 0);
         for v1::RowBatch { ids, columns } in batch.parts(rows_max) {
             let (count, (database, collection, options)) = (count(ids.as_ref()), self.target());
+            let versions = versions.get(first..first + count).unwrap_or_default().to_vec();
+            let is_expecting = !versions.is_empty();
             let request = v1::UpdateRequest {
                 database,
                 collection,
                 ids,
                 columns,
                 options,
+                versions,
                 ..Default::default()
             };
-            self.send(request, Native::update).await?;
-            self.rows_written += count;
+            let mut missing = self.send(request, Native::update).await?.missing;
+            missing.retain(|_| is_expecting);
+            self.rows_written += count - missing.len();
+            changed.extend(missing.into_iter().map(|at| first + at as usize));
+            first += count;
         }
+        Ok(changed)
+    }
+
+    /// Waits before rows are tried again that other writers have changed first.
+    pub(super) async fn pause_after_conflict(&self, round: u32, rows: usize) -> Outcome<()> {
+        if self.cx.unix_micros() > self.began_micros + micros(PATIENCE) {
+            let seconds = PATIENCE.as_secs();
+            let reason =
+                format!("other writers have kept changing {rows} of the rows for {seconds} s");
+            return Err(self.failed(Error::unavailable(reason).into()));
+        }
+        let drawn = self.cx.native.call().record().id.rotate_left(7 * round);
+        let most_us = CONFLICT_PAUSE_MAX_US.min(1_000 << round.min(16));
+        tokio::time::sleep(Duration::from_micros(drawn % most_us)).await;
         Ok(())
+    }
+
+    pub(super) fn check_none_hidden(&mut self, hidden: usize) -> Outcome<()> {
+        self.note_written(hidden, hidden, "their keys belong to rows that your row rule hides")
     }
 
     /// Deletes by keys, and returns how many rows there were.
@@ -177,7 +244,7 @@ impl<'a> Writer<'a> {
         )))
     }
 
-    fn failed(&self, failure: Failure) -> Failure {
+    pub(super) fn failed(&self, failure: Failure) -> Failure {
         let written = self.rows_written;
         if written == 0 {
             return failure;

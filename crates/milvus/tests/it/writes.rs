@@ -352,3 +352,46 @@ async fn a_row_rule_holds_for_writes_and_says_what_was_left_out() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partial_update_finds_its_row_in_any_partition() {
+    let (rig, client) = with(vec![nullable(field("word", DataType::VarChar))]).await;
+    let (collection_name, partition_name) = ("c".to_owned(), "p".to_owned());
+    let row = insert(1, vec![longs("pk", [1]), ones(1), texts("word", &["kept"])]);
+    let row = InsertRequest { partition_name: partition_name.clone(), ..row };
+    client
+        .done(
+            "CreatePartition",
+            CreatePartitionRequest { collection_name, partition_name, ..Default::default() },
+        )
+        .await;
+    client.done("Insert", row).await;
+    client.done("Upsert", partial(1, vec![longs("pk", [1]), ones(1)])).await;
+    client
+        .done("Upsert", partial(1, vec![longs("pk", [1]), documents("$meta", &[r#"{"a":1}"#])]))
+        .await;
+    assert_eq!(stored(&rig, "word").await, "1=kept");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn eight_writers_through_three_nodes_lose_no_partial_update() {
+    const UPDATES: i64 = 2_000;
+    const ROWS: i64 = 5;
+    let nodes = Rig::three().await;
+    nodes[0].milvus().create("c", vec![key("pk", DataType::Int64), vector("vector", 2)]).await;
+    nodes[0].milvus().done("Insert", insert(5, vec![longs("pk", 0..ROWS), ones(5)])).await;
+    let write = |(first, client): (i64, Client)| {
+        tokio::spawn(async move {
+            for nth in (first..UPDATES).step_by(8) {
+                let meta = documents("$meta", &[&format!(r#"{{"k{nth}":0}}"#)]);
+                client.done("Upsert", partial(1, vec![longs("pk", [nth / 8 % ROWS]), meta])).await;
+            }
+        })
+    };
+    for writer in Vec::from_iter((0..8).zip(nodes.iter().cycle().map(Rig::milvus)).map(write)) {
+        writer.await.unwrap();
+    }
+    let all = stored(&nodes[0], DYNAMIC).await;
+    let lost = Vec::from_iter((0..UPDATES).filter(|nth| !all.contains(&format!(r#""k{nth}":"#))));
+    assert!(lost.is_empty(), "{lost:?}");
+}

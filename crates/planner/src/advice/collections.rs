@@ -7,8 +7,25 @@ use super::finding::{Finding, Gain, Priority, named, percent, serve_with, share,
 const DELETED_BYTES_MIN: u64 = 1 << 20;
 
 pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
-    let rules = |of| [deleted(evidence, of), drift(of), poor_index(of)];
+    let rules = |of| [closed(evidence, of), deleted(evidence, of), drift(of), poor_index(of)];
     evidence.collections.iter().flat_map(rules).flatten().collect()
+}
+
+fn closed(evidence: &Evidence, of: &CollectionSigns) -> Option<Finding> {
+    let own = Vec::from_iter(evidence.node.closed_shards.iter().filter(|(id, _)| *id == of.id));
+    let (subject, flags) = named(&of.database, &of.name);
+    Some(Finding {
+        rule: "closed_shard",
+        priority: Priority::Now,
+        subject,
+        sign: format!("{} of its shards cannot serve on this node.", own.len()),
+        figures: vec![("shards", own.len() as f64)],
+        cause: own.first()?.1.clone(),
+        advice: "Remove the cause, and the shard opens. If its data is lost, restore a snapshot."
+            .to_owned(),
+        command: format!("vicinal describe {flags}"),
+        gain: None,
+    })
 }
 
 fn deleted(evidence: &Evidence, of: &CollectionSigns) -> Option<Finding> {

@@ -112,6 +112,8 @@ pub struct NodeSigns {
     pub log_failure: Option<String>,
     /// The feature level in force, and that of the program.
     pub levels: Option<(u32, u32)>,
+    /// Why each of its replicas is not open or applies nothing, with its collection.
+    pub closed_shards: Vec<(CollectionId, String)>,
     /// Segments that differed from those of other replicas.
     pub digest_mismatches: u64,
     /// Its replicas whose lag has grown for a minute, with the entries then and now.
@@ -167,6 +169,12 @@ pub struct TierSigns {
     pub l2_capacity_bytes: u64,
     /// Why the store is taken to be away.
     pub failure: Option<String>,
+    /// Why each pack cannot be read that cannot, with its collection.
+    pub unreadable: Vec<(CollectionId, String)>,
+    /// Why nothing is uploaded or removed, though the store answers.
+    pub barrier: Option<String>,
+    /// Why the last upload has failed.
+    pub upload_failure: Option<String>,
 }
 
 /// A cluster, as one node sees it.

@@ -1,7 +1,7 @@
-//! Rules about far collections: caches that are too small, and a store that is slow or away.
+//! Rules about far collections: caches that are too small, and a store that is slow, away or broken.
 
-use super::evidence::Evidence;
-use super::finding::{Finding, Priority, percent, serve_with, share, size, time};
+use super::evidence::{CollectionSigns, Evidence};
+use super::finding::{Finding, Priority, named, percent, serve_with, share, size, time};
 use super::searches::{Searched, searched};
 
 /// Buckets answer within about 100 ms.
@@ -13,7 +13,9 @@ const TRIPS_MIN: u64 = 10;
 
 pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
     let of_each = searched(evidence).map(|it| caches(evidence, &it));
-    of_each.chain([slow_store(evidence), away(evidence)]).flatten().collect()
+    let packs = evidence.collections.iter().map(|of| unreadable(evidence, of));
+    let of_store = [slow_store(evidence), away(evidence), barred(evidence), uploads(evidence)];
+    of_each.chain(packs).chain(of_store).flatten().collect()
 }
 
 fn caches(evidence: &Evidence, searched: &Searched<'_>) -> Option<Finding> {
@@ -96,6 +98,57 @@ fn away(evidence: &Evidence) -> Option<Finding> {
         cause: evidence.tiers.failure.clone()?,
         advice: "Check its mount, the network and the credentials of `tiering.store`.".to_owned(),
         command: "vicinal store verify".to_owned(),
+        gain: None,
+    })
+}
+
+fn unreadable(evidence: &Evidence, of: &CollectionSigns) -> Option<Finding> {
+    let own = Vec::from_iter(evidence.tiers.unreadable.iter().filter(|(id, _)| *id == of.id));
+    let (subject, flags) = named(&of.database, &of.name);
+    Some(Finding {
+        rule: "unreadable_pack",
+        priority: Priority::Now,
+        subject,
+        sign: format!("{} of its packs cannot be read, so reads that need one fail.", own.len()),
+        figures: vec![("packs", own.len() as f64)],
+        cause: own.first()?.1.clone(),
+        advice: "Put the object back or restore it. Or delete or replace the rows that the command names."
+            .to_owned(),
+        command: format!("vicinal store verify {flags}"),
+        gain: None,
+    })
+}
+
+fn barred(evidence: &Evidence) -> Option<Finding> {
+    Some(Finding {
+        rule: "store_barred",
+        priority: Priority::Now,
+        subject: String::new(),
+        sign: "Nothing is uploaded to the store or removed from it, so the disk fills.".to_owned(),
+        figures: Vec::new(),
+        cause: evidence.tiers.barrier.clone()?,
+        advice:
+            "Stop any copy of this cluster, and use a store with conditional writes. Then claim it."
+                .to_owned(),
+        command: "vicinal store claim".to_owned(),
+        gain: None,
+    })
+}
+
+fn uploads(evidence: &Evidence) -> Option<Finding> {
+    Some(Finding {
+        rule: "uploads_fail",
+        priority: Priority::Now,
+        subject: String::new(),
+        sign: "The store takes no packs, so new segments stay on the disk.".to_owned(),
+        figures: Vec::new(),
+        cause: evidence
+            .tiers
+            .upload_failure
+            .clone()
+            .filter(|_| evidence.tiers.failure.is_none())?,
+        advice: "Give the server's credentials the right to write, and the store room.".to_owned(),
+        command: "vicinal stats".to_owned(),
         gain: None,
     })
 }

@@ -99,7 +99,10 @@ pub fn upload(
         .collect();
     let of_vectors = vectors.iter().zip(&orders).flat_map(|(column, order)| column.pieces(order));
     let of_scalars = scalars.iter().flat_map(|column| column.contents(first));
-    let uploaded = tiers.upload(prefix, &mut of_vectors.chain(of_scalars).map(Ok), cancel)?;
+    let vector_bytes = vectors.iter().map(|of| u64::from(rows) * (of.kind.row_bytes() as u64 + 16));
+    let scalar_bytes = scalars.iter().flat_map(|of| &of.pieces).map(|(_, bytes)| u64::from(*bytes));
+    let place = (prefix, vector_bytes.chain(scalar_bytes).sum());
+    let uploaded = tiers.upload(place, &mut of_vectors.chain(of_scalars).map(Ok), cancel)?;
 
     let mut arrays = Arrays::default();
     std::iter::once(&first).chain(orders.iter().skip(1)).for_each(|order| arrays.order(order));

@@ -153,10 +153,14 @@ impl HttpPort {
         if is_from_browser(headers) && self.is_open()? {
             Browsers::new(&self.config).check_host(headers)?;
         }
-        let Config { http, auth, server, .. } = &self.config;
+        let Config { http, auth, server, metrics, .. } = &self.config;
         let is_loopback = http.address.ip().is_loopback();
-        let is_local =
-            is_loopback && auth.required == AuthRequired::Auto && names_loopback(headers);
+        let is_direct =
+            names_loopback(headers) && !OF_PROXIES.iter().any(|name| headers.contains_key(*name));
+        let is_local = is_loopback
+            && auth.required == AuthRequired::Auto
+            && metrics.open_on_loopback
+            && is_direct;
         if route.requirement() == Requirement::Nothing || (route == Rpc::METRICS && is_local) {
             return Ok(());
         }
@@ -229,6 +233,10 @@ impl HttpPort {
         }
     }
 }
+
+/// The headers by which proxies show themselves.
+const OF_PROXIES: [&str; 6] =
+    ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
 
 /// Says whether the header `Host` names this machine. A web page that points its own name at
 /// loopback still sends that name.

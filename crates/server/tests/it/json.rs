@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a failure in a helper is a failure of its test")]
 
 mod cluster;
+mod conditions;
 mod faults;
 mod mcp;
 mod port;
@@ -40,6 +41,10 @@ impl TestServer {
 }
 
 impl Web {
+    pub(crate) fn of(address: SocketAddr) -> Self {
+        Self { address, headers: vec![("host".into(), address.to_string()), ("content-type".into(), "application/json".into())] }
+    }
+
     /// Sets a header. An empty value removes it.
     pub(crate) fn with(&self, name: &str, value: &str) -> Self {
         let mut web = self.clone();

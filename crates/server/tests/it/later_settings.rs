@@ -20,6 +20,7 @@ const LATER: &[(&str, Setting)] = &[
     }),
     ("VectorColumn.embed", |spec| {
         spec.vectors[0].embed = Some(v1::Embedding {
+            fingerprint: String::new(),
             model: "mini".into(),
             from: "word".into(),
             own_name: "Mini".into(),

@@ -7,6 +7,7 @@ mod faults;
 mod filling;
 mod guards;
 mod mock;
+mod providers;
 mod searches;
 mod writes;
 
@@ -27,6 +28,7 @@ struct Rig {
 
 /// A model that is asked once, and is waited for even on a busy machine.
 fn settings(mock: &Mock) -> ModelConfig {
+    mock.settle();
     ModelConfig {
         url: mock.url(),
         model: "Mini".into(),

@@ -202,7 +202,7 @@ fn ids_in(collection: &Collection, ids: Option<v1::Ids>, max: usize, of: &str) -
     Ok(ids)
 }
 
-pub(super) fn ids_out(ids: Ids) -> v1::Ids {
+pub(crate) fn ids_out(ids: Ids) -> v1::Ids {
     let kind = match ids {
         Ids::Int(values) => v1::ids::Kind::Ints(v1::IntIds { values }),
         Ids::Str(values) => v1::ids::Kind::Strings(v1::StringIds { values }),

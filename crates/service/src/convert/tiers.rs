@@ -85,11 +85,23 @@ pub(crate) fn warmed_out(nodes: Vec<NodeWarmed>) -> v1::WarmCollectionResponse {
 /// Converts the outcome of reading packs.
 pub(crate) fn verification_out(verification: StoreVerification) -> v1::VerifyStoreResponse {
     let StoreVerification { packs, bytes, damaged } = verification;
-    let pack = |DamagedObject { object, database, collection, problem }| v1::DamagedPack {
-        object,
-        database,
-        collection,
-        reason: problem,
+    let text = |name: vicinal_engine::IdRef<'_>| match name {
+        vicinal_engine::IdRef::Int(number) => number.to_string(),
+        vicinal_engine::IdRef::Str(text) => text.to_owned(),
+    };
+    let pack = |DamagedObject { object, database, collection, problem, lost_rows, lost }| {
+        v1::DamagedPack {
+            object,
+            database,
+            collection,
+            reason: problem,
+            lost_rows,
+            lost_ids: lost.iter().map(|(id, _)| text(id.into())).collect(),
+            lost_keys: lost
+                .iter()
+                .filter_map(|(_, key)| Some(text(key.as_ref()?.into())))
+                .collect(),
+        }
     };
     v1::VerifyStoreResponse { packs, bytes, damaged: damaged.into_iter().map(pack).collect() }
 }

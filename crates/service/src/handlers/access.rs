@@ -28,6 +28,19 @@ impl Service {
         .await
     }
 
+    /// Ends the cookie by which a call has come, on all nodes.
+    ///
+    /// # Errors
+    /// Those of a change of users.
+    pub async fn sign_out(&self, call: &Call, cookie: vicinal_access::Secret) -> Result<()> {
+        let now_us = self.local.clock.unix_micros();
+        self.catch_up(call, None).await?;
+        self.edit(call, move |registry| {
+            registry.sign_out(cookie.expose(), now_us).map(|()| ((), "signed out".to_owned()))
+        })
+        .await
+    }
+
     /// Looks for mistakes in a change that was made. It cannot fail, or a new key would be lost.
     async fn warnings(&self, changed: Changed) -> Vec<String> {
         let (engine, auth) = (self.local.engine.clone(), Arc::clone(&self.auth));
@@ -49,6 +62,16 @@ impl Service {
         let micros = seconds.saturating_mul(1_000_000);
         (seconds > 0).then(|| self.local.clock.unix_micros().saturating_add(micros))
     }
+}
+
+/// A cookie may be a copy, and must not take its account for good.
+fn refuse_cookie(call: &Call) -> Result<()> {
+    if call.record().facts.lock().is_by_cookie {
+        return Err(Error::denied(
+            "a cookie alone cannot change its own password; call Access.ChangePassword with `old_password`",
+        ));
+    }
+    Ok(())
 }
 
 fn update(
@@ -106,6 +129,15 @@ impl Service {
         let Caller::User(user) = call.principal().caller().clone() else {
             return Err(Error::invalid("sign in with the password that you want to change"));
         };
+        if request.old_password.is_empty() {
+            refuse_cookie(call)?;
+        } else if !self
+            .auth
+            .is_password(call.record(), &user.name, request.old_password.into())
+            .await?
+        {
+            return Err(Error::denied("the old password is wrong"));
+        }
         let password_hash = self.hashed(Some(request.password)).await?;
         self.edit(call, move |registry| {
             registry.put_user(User { password_hash, ..User::clone(registry.user(&user.name)?) })?;
@@ -148,6 +180,11 @@ impl Service {
         call.record().note_meant("user", &request.name);
         let changed = Changed::User(request.name.clone());
         let changes_password = request.password.is_some();
+        if changes_password
+            && matches!(call.principal().caller(), Caller::User(own) if own.name == request.name)
+        {
+            refuse_cookie(call)?;
+        }
         let hash = self.hashed(request.password.filter(|text| !text.is_empty())).await?;
         self.edit(call, move |registry| {
             let mut user = User::clone(registry.user(&request.name)?);

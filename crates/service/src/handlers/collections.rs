@@ -39,8 +39,9 @@ impl Service {
     pub(crate) async fn create_collection(
         &self,
         call: &Call,
-        request: v1::CreateCollectionRequest,
+        mut request: v1::CreateCollectionRequest,
     ) -> Result<v1::CreateCollectionResponse> {
+        convert::bind_id("CreateCollection", &mut request, |of| &mut of.options);
         self.create_with_notes(call, request, None).await
     }
 
@@ -66,8 +67,9 @@ impl Service {
     pub(crate) async fn apply_collection(
         &self,
         call: &Call,
-        request: v1::ApplyCollectionRequest,
+        mut request: v1::ApplyCollectionRequest,
     ) -> Result<v1::ApplyCollectionResponse> {
+        convert::bind_id("ApplyCollection", &mut request, |of| &mut of.options);
         self.apply_with_notes(call, request, None).await
     }
 
@@ -150,8 +152,9 @@ impl Service {
     pub(crate) async fn drop_collection(
         &self,
         call: &Call,
-        request: v1::DropCollectionRequest,
+        mut request: v1::DropCollectionRequest,
     ) -> Result<v1::DropCollectionResponse> {
+        convert::bind_id("DropCollection", &mut request, |of| &mut of.options);
         let (database, name) = (request.database, request.collection);
         call.require(Object::Collection(&database, &name))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {
@@ -164,8 +167,9 @@ impl Service {
     pub(crate) async fn rename_collection(
         &self,
         call: &Call,
-        request: v1::RenameCollectionRequest,
+        mut request: v1::RenameCollectionRequest,
     ) -> Result<v1::RenameCollectionResponse> {
+        convert::bind_id("RenameCollection", &mut request, |of| &mut of.options);
         let v1::RenameCollectionRequest { database, collection, new_name, new_database, options } =
             request;
         let new_database = if new_database.is_empty() { database.clone() } else { new_database };
@@ -186,8 +190,9 @@ impl Service {
     pub(crate) async fn set_alias(
         &self,
         call: &Call,
-        request: v1::SetAliasRequest,
+        mut request: v1::SetAliasRequest,
     ) -> Result<v1::SetAliasResponse> {
+        convert::bind_id("SetAlias", &mut request, |of| &mut of.options);
         let (database, alias, name) = (request.database, request.alias, request.collection);
         call.note("alias", &alias);
         // Without the right on its name, a caller could take over the alias of another.
@@ -204,8 +209,9 @@ impl Service {
     pub(crate) async fn drop_alias(
         &self,
         call: &Call,
-        request: v1::DropAliasRequest,
+        mut request: v1::DropAliasRequest,
     ) -> Result<v1::DropAliasResponse> {
+        convert::bind_id("DropAlias", &mut request, |of| &mut of.options);
         let (database, alias) = (request.database, request.alias);
         call.require(Object::Collection(&database, &alias))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {

@@ -21,8 +21,9 @@ impl Service {
     pub(crate) async fn add_column(
         &self,
         call: &Call,
-        request: v1::AddColumnRequest,
+        mut request: v1::AddColumnRequest,
     ) -> Result<v1::AddColumnResponse> {
+        convert::bind_id("AddColumn", &mut request, |of| &mut of.options);
         self.add_column_with_notes(call, request, None).await
     }
 
@@ -67,8 +68,9 @@ impl Service {
     pub(crate) async fn drop_column(
         &self,
         call: &Call,
-        request: v1::DropColumnRequest,
+        mut request: v1::DropColumnRequest,
     ) -> Result<v1::DropColumnResponse> {
+        convert::bind_id("DropColumn", &mut request, |of| &mut of.options);
         self.drop_column_with_notes(call, request, None).await
     }
 

@@ -12,8 +12,9 @@ impl Service {
     pub(crate) async fn create_database(
         &self,
         call: &Call,
-        request: v1::CreateDatabaseRequest,
+        mut request: v1::CreateDatabaseRequest,
     ) -> Result<v1::CreateDatabaseResponse> {
+        crate::convert::bind_id("CreateDatabase", &mut request, |of| &mut of.options);
         self.create_database_with_notes(call, request, None).await?;
         Ok(v1::CreateDatabaseResponse {})
     }
@@ -46,8 +47,9 @@ impl Service {
     pub(crate) async fn drop_database(
         &self,
         call: &Call,
-        request: v1::DropDatabaseRequest,
+        mut request: v1::DropDatabaseRequest,
     ) -> Result<v1::DropDatabaseResponse> {
+        crate::convert::bind_id("DropDatabase", &mut request, |of| &mut of.options);
         let name = request.database;
         call.require(Object::Database(&name))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {

@@ -30,6 +30,8 @@ impl Service {
         searches(&mut scrape, &stats);
         caches(&mut scrape, stats.filter_cache, self.local.result_cache_figures());
         scrape.count("vicinal_idle_shards", &[], stats.idle_shards);
+        scrape.count("vicinal_closed_shards", &[], self.local.engine.closed_shards().len() as u64);
+        self.auth.records.requests.scrape(&mut scrape);
         routing(&mut scrape, &self.router);
         numa(&mut scrape, &stats.nodes);
         gpus(&mut scrape, &stats.devices);

@@ -3,18 +3,21 @@
 //! Texts become vectors on the node that takes a request, before it is proposed or routed.
 
 mod fill;
+mod partial;
 mod rows;
 mod searches;
+mod stored;
 
 pub(super) use searches::has_texts;
 
 use super::Service;
+use std::sync::Arc;
 use vicinal_access::Object;
 use vicinal_api::v1;
-use vicinal_engine::Collection;
+use vicinal_engine::{Collection, CollectionHandle, Engine};
 use vicinal_gate::{Call, CancelOnDrop};
-use vicinal_models::Model;
-use vicinal_types::{ColumnType, Embedding, Error, Phase, Result, Schema, limits};
+use vicinal_models::{Embedded, Job, Model, Receipt, Refusals};
+use vicinal_types::{Cancel, Column, ColumnType, Embedding, Error, Phase, Result, Schema, limits};
 
 /// The collection of a declaration.
 #[derive(Clone, Copy)]
@@ -89,6 +92,51 @@ impl Service {
         }
         Ok(())
     }
+
+    /// Embeds the texts of rows for a column. The first that succeed give it its fingerprint.
+    async fn embed_texts(
+        &self,
+        (call, cancel): (&Call, &CancelOnDrop),
+        collection: &CollectionHandle,
+        (column, embed): (&Column, &Embedding),
+        (texts, refusals): (&[&str], Refusals),
+    ) -> Result<(Embedded, Receipt)> {
+        let ColumnType::Vector(kind) = column.kind else { unreachable!("schemas check it") };
+        let model: &Arc<Model> = self.models.of_column(embed, object_of(collection))?;
+        let mut fingerprint = embed.fingerprint.clone();
+        if fingerprint.is_empty() {
+            fingerprint =
+                waited(call, cancel, model.fingerprint(cancel.cancel().time_left())).await?;
+        }
+        let (prefix, time_left) = (&embed.row_prefix, cancel.cancel().time_left());
+        let circle = &circle_of(collection);
+        let job =
+            Job { texts, prefix, dim: kind.dim(), time_left, circle, fingerprint: &fingerprint };
+        let made = waited(call, cancel, model.rows(job, refusals)).await?;
+        if embed.fingerprint.is_empty() {
+            let (handle, id, found) = (collection.clone(), column.id, fingerprint.clone());
+            let record = move |_: &Engine, _: &Cancel| handle.record_fingerprint(id, &found);
+            let recorded = self.local.blocking(call, cancel, record).await?;
+            // Another node may have been first.
+            let job = Job { texts: &[], fingerprint: &recorded, ..job };
+            waited(call, cancel, model.rows(job, refusals)).await?.1.settle();
+        }
+        Ok(made)
+    }
+}
+
+/// Callers with different row rules share no vectors.
+fn circle_of(collection: &CollectionHandle) -> String {
+    format!(
+        "{} {}",
+        collection.id,
+        collection.row_rule().map(|rule| rule.key()).unwrap_or_default()
+    )
+}
+
+/// Whether a row is null in a column of an answer.
+fn is_null(nulls: &[u8], row: usize) -> bool {
+    nulls.get(row / 8).is_some_and(|of| of >> (row % 8) & 1 == 1)
 }
 
 /// Gives a declaration what the column has recorded. Under another name, the model must prove to be

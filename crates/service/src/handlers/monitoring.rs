@@ -27,6 +27,11 @@ impl Service {
         tokio::join!(monitor, profiles, self.keep_examining());
     }
 
+    /// Sends the traces that wait, when the last request has ended.
+    pub async fn send_last_traces(&self) {
+        self.monitor.send_last_traces().await;
+    }
+
     /// What the node works on now.
     pub fn tasks(&self) -> v1::Tasks {
         self.monitor.tasks()

@@ -54,6 +54,12 @@ impl Native {
         self.service.router.is_alone()
     }
 
+    /// Whether the feature level in force has versions of rows.
+    pub fn has_versions(&self, collection: &Collection) -> bool {
+        let found = self.service.engine().collection(&collection.database, &collection.spec.name);
+        found.map_or(true, |found| found.check_versions().is_ok())
+    }
+
     /// Waits until this node knows every acknowledged change of collections and rights.
     ///
     /// # Errors

@@ -5,6 +5,7 @@ mod backlog;
 pub(super) use backlog::Backlog;
 
 use super::{Service, write_error};
+use crate::convert::Digest;
 use crate::route::Name;
 use crate::{convert, slow_checks};
 use vicinal_api::v1;
@@ -12,7 +13,7 @@ use vicinal_engine::{Collection, CollectionHandle, Copies, Missing, Write, Write
 use vicinal_gate::{Call, CancelOnDrop, look};
 use vicinal_types::{Error, Phase, RequestId, Result};
 
-/// Where a write goes.
+/// Where a write goes, and on what terms.
 struct Place {
     database: String,
     collection: String,
@@ -20,16 +21,31 @@ struct Place {
     key: Option<v1::Value>,
     /// Whether checking its filter may take long.
     has_slow_check: bool,
+    /// The version that it expects of each row, if any.
+    versions: Vec<String>,
+    digest: Digest,
 }
 
 impl Place {
-    fn new(database: String, collection: String, filter: Option<&v1::Filter>) -> Self {
+    fn new(
+        database: String,
+        collection: String,
+        filter: Option<&v1::Filter>,
+        digest: Digest,
+    ) -> Self {
         Self {
             database,
             collection,
             key: None,
             has_slow_check: filter.is_some_and(slow_checks::of_filter),
+            versions: Vec::new(),
+            digest: digest.filter(filter),
         }
+    }
+
+    fn with(self, key: Option<v1::Value>, versions: Vec<String>) -> Self {
+        let digest = self.digest.message(key.as_ref()).texts(&versions);
+        Self { key, versions, digest, ..self }
     }
 }
 
@@ -48,7 +64,7 @@ impl Service {
         if place.has_slow_check {
             slow_checks::step_aside(call, cancel).await?;
         }
-        let id = (id, place.key.as_ref());
+        let id = (id, place);
         let name = Name { database: &place.database, name: &place.collection };
         if router.is_alone() {
             let collection = call.collection(&self.local.engine, name.database, name.name)?;
@@ -75,22 +91,28 @@ impl Service {
         call: &Call,
         cancel: &CancelOnDrop,
         collection: &CollectionHandle,
-        (mut request_id, key): (Option<RequestId>, Option<&v1::Value>),
+        (mut request_id, place): (Option<RequestId>, &Place),
         parse: impl FnOnce(&Collection) -> Result<Write>,
     ) -> Result<WriteOutcome> {
+        let (key, versions) =
+            (place.key.as_ref(), convert::versions_in(collection.id, &place.versions)?);
         let collection =
-            &convert::keyed(collection.clone(), key)?.writing_until(cancel.cancel().clone());
+            convert::keyed(collection.clone(), key)?.writing_until(cancel.cancel().clone());
+        let mut collection = collection.expecting(versions).with_digest(place.digest.finish());
         if collection.row_rule().is_some() {
             request_id = request_id.map(|id| call.principal().own_request_id(id));
         }
         look()?;
-        let mut write = parse(collection)?;
+        let mut write = parse(&collection)?;
         look()?;
-        let _room = match collection.spec.schema.embeddings().count() {
-            0 => Vec::new(),
+        let mut made = match collection.spec.schema.embeddings().count() {
+            0 => Default::default(),
             // Boxed, so that other writes do not carry this state.
-            _ => Box::pin(self.embed_rows(call, cancel, collection, &mut write)).await?,
+            _ => Box::pin(self.embed_rows((call, cancel), (&collection, key), &mut write)).await?,
         };
+        if let Some(versions) = made.versions.take() {
+            collection = collection.expecting(Some(versions));
+        }
         // If the disk cannot keep up, writes are delayed before they start to fail.
         let delay = collection.write_delay();
         if !delay.is_zero() {
@@ -112,6 +134,7 @@ impl Service {
         let outcome = outcome.await;
         call.lap(Phase::Commit);
         let outcome = outcome.map_err(write_error)?;
+        made.settle();
         call.note_rows(outcome.inserted + outcome.replaced + outcome.deleted);
         Ok(outcome)
     }
@@ -129,7 +152,8 @@ impl Service {
         call: &Call,
         request: v1::InsertRequest,
     ) -> Result<v1::InsertResponse> {
-        let place = Place::new(request.database, request.collection, None);
+        let digest = Digest::of("insert", request.options.as_ref()).rows(request.rows.as_ref());
+        let place = Place::new(request.database, request.collection, None, digest);
         let rows = request.rows;
         let outcome = self
             .write(call, &place, request.options.as_ref(), |collection| {
@@ -149,7 +173,11 @@ impl Service {
         call: &Call,
         request: v1::UpsertRequest,
     ) -> Result<v1::UpsertResponse> {
-        let place = Place::new(request.database, request.collection, request.condition.as_ref());
+        let kind = if request.existing_only { "upsert of existing rows" } else { "upsert" };
+        let digest = Digest::of(kind, request.options.as_ref()).rows(request.rows.as_ref());
+        let place =
+            Place::new(request.database, request.collection, request.condition.as_ref(), digest)
+                .with(None, request.versions);
         let (rows, condition) = (request.rows, request.condition);
         let missing = if request.existing_only { Missing::LeaveOut } else { Missing::Insert };
         let outcome = self
@@ -171,9 +199,18 @@ impl Service {
         call: &Call,
         request: v1::UpdateRequest,
     ) -> Result<v1::UpdateResponse> {
-        let v1::UpdateRequest { database, collection, ids, filter, columns, options, key } =
-            request;
-        let place = Place { key, ..Place::new(database, collection, filter.as_ref()) };
+        let v1::UpdateRequest {
+            database,
+            collection,
+            ids,
+            filter,
+            columns,
+            options,
+            key,
+            versions,
+        } = request;
+        let digest = Digest::of("update", options.as_ref()).message(ids.as_ref()).columns(&columns);
+        let place = Place::new(database, collection, filter.as_ref(), digest).with(key, versions);
         call.note_filter(filter.as_ref());
         let outcome = self
             .write(call, &place, options.as_ref(), |collection| {
@@ -193,7 +230,9 @@ impl Service {
         call: &Call,
         request: v1::DropTenantRequest,
     ) -> Result<v1::DropTenantResponse> {
-        let place = Place::new(request.database, request.collection, None);
+        let digest =
+            Digest::of("drop of a tenant", request.options.as_ref()).message(request.key.as_ref());
+        let place = Place::new(request.database, request.collection, None, digest);
         let delete = |collection: &Collection| {
             let key = request.key.ok_or_else(|| Error::invalid("there is no key; set `key`"))?;
             let key = convert::key_in(key)?;
@@ -214,8 +253,10 @@ impl Service {
         call: &Call,
         request: v1::DeleteRequest,
     ) -> Result<v1::DeleteResponse> {
-        let v1::DeleteRequest { database, collection, ids, filter, options, key } = request;
-        let place = Place { key, ..Place::new(database, collection, filter.as_ref()) };
+        let v1::DeleteRequest { database, collection, ids, filter, options, key, versions } =
+            request;
+        let digest = Digest::of("delete", options.as_ref()).message(ids.as_ref());
+        let place = Place::new(database, collection, filter.as_ref(), digest).with(key, versions);
         call.note_filter(filter.as_ref());
         let outcome = self
             .write(call, &place, options.as_ref(), |collection| match (ids, filter) {
@@ -230,6 +271,7 @@ impl Service {
             copies: self.copies_out(outcome.copies),
             deleted: outcome.deleted,
             positions: convert::positions_out(outcome.positions),
+            left_out: outcome.left_out,
         })
     }
 }

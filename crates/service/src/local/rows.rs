@@ -24,6 +24,9 @@ impl Local {
     ) -> Result<v1::GetResponse> {
         let options = request.options.as_ref();
         let collection = convert::keyed(collection, request.key.as_ref())?;
+        if request.with_versions {
+            collection.check_versions()?;
+        }
         let ids = convert::fetch_ids_in(&collection, request.ids)?;
         let columns = convert::columns_in(request.columns)?;
         cancel.cancel().check()?;
@@ -33,7 +36,9 @@ impl Local {
         call.keep(found.memory).await;
         let missing_rows = [missing_rows(&collection, options)?, found.missing].concat();
         let rows = Some(convert::rows_out(&collection, found.rows)?);
-        Ok(v1::GetResponse { rows, missing_rows, read_at: Vec::new() })
+        let versions = if request.with_versions { &found.versions[..] } else { &[] };
+        let versions = convert::versions_out(collection.id, versions);
+        Ok(v1::GetResponse { rows, missing_rows, read_at: Vec::new(), versions })
     }
 
     /// Counts the rows of the handle's shards.

@@ -1,121 +1,221 @@
-//! Sends traces to a collector over OTLP/gRPC.
-//!
-//! One batch is under way at a time, and none is sent twice. A collector that hangs lets the queue
-//! fill, and costs nothing but traces.
+//! The way to a collector of traces: OTLP over gRPC, or over HTTP.
 
-use super::spans::Batch;
 use http::uri::PathAndQuery;
-use parking_lot::Mutex;
+use http::{HeaderValue, StatusCode, header};
+use prost::Message as _;
+use std::io::Write as _;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tonic::Status;
 use tonic::client::Grpc;
 use tonic::codec::CompressionEncoding;
 use tonic::metadata::{AsciiMetadataKey, AsciiMetadataValue, MetadataMap};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint};
+use tonic::{Code, Status};
 use vicinal_api::{SizedCodec, otlp};
-use vicinal_config::{ConfigError, TraceCompression, TracesConfig};
-use vicinal_gate::TraceQueue;
+use vicinal_config::{ConfigError, TraceCompression, TraceHeaders, TracesConfig};
 use vicinal_transport::cause;
 use vicinal_transport::status::code_name;
-use vicinal_types::NodeId;
 
 const EXPORT: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 
-const BATCH_TRACES_MAX: u64 = 512;
-
-/// Collectors take 4 MiB by default, and a span has less than 400 bytes.
-const BATCH_SPANS_MAX: usize = 8_192;
-
-/// How long the first trace of a batch waits for others.
-const GATHERING: Duration = Duration::from_secs(1);
+/// The time of one attempt.
 const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The bytes of an answer over HTTP that are read.
+const ANSWER_BYTES_MAX: usize = 64 << 10;
 
 /// The way to a collector.
 pub struct Collector {
-    endpoint: Endpoint,
+    way: Way,
     headers: MetadataMap,
-    compression: Option<CompressionEncoding>,
-    service_name: String,
+    compression: TraceCompression,
+    pub(super) service_name: String,
 }
 
-/// The exports of a node.
-pub(super) struct Exports {
-    collector: Option<Collector>,
-    count: AtomicU64,
-    /// Guards why the last export failed. Rank: a leaf.
-    failure: Mutex<Option<String>>,
+enum Way {
+    Grpc(Box<Endpoint>),
+    Http(reqwest::Client, String),
 }
+
+/// Why a collector has not taken a batch.
+pub(super) struct Refusal {
+    pub(super) reason: String,
+    /// Whether OTLP asks to send it again.
+    pub(super) may_pass: bool,
+}
+
+type Answer = Result<otlp::ExportTraceServiceResponse, Refusal>;
 
 impl Collector {
-    /// Reads the settings and their files. None if there is no collector.
+    /// Reads the settings and their files. None if there is no collector. OpenTelemetry's variables may
+    /// be meant for other programs, so wrong ones only turn traces off.
     ///
     /// # Errors
     /// [`ConfigError::Value`] naming the setting.
     pub fn of(config: &TracesConfig) -> Result<Option<Self>, ConfigError> {
-        let given = config.endpoint.trim();
-        if given.is_empty() {
+        if config.endpoint.trim().is_empty() {
             return Ok(None);
         }
+        match Self::new(config) {
+            Err(error) if config.variables.is_some() => {
+                tracing::warn!(
+                    "no traces are sent, since the variables OTEL_EXPORTER_OTLP_… are wrong: {error}"
+                );
+                Ok(None)
+            }
+            collector => collector.map(Some),
+        }
+    }
+
+    fn new(config: &TracesConfig) -> Result<Self, ConfigError> {
         let wrong = |reason: &str| ConfigError::Value {
             key: "traces.endpoint",
             reason: format!(
-                "{reason}; write the collector's gRPC port as http://HOST:4317 or https://HOST:4317"
+                "{reason}; write the collector's gRPC port as http://HOST:4317 or https://HOST:4317, or its address for HTTP as https://HOST:4318/v1/traces"
             ),
         };
-        let mut endpoint =
-            Endpoint::from_shared(given.to_owned()).map_err(|_| wrong("is no URL"))?;
-        if given.contains('@') || endpoint.uri().path().len() > 1 {
-            return Err(wrong("has a path or a user, which belong to OTLP over HTTP"));
+        let given = config.endpoint.trim();
+        let endpoint = Endpoint::from_shared(given.to_owned()).map_err(|_| wrong("is no URL"))?;
+        if given.contains('@') {
+            return Err(wrong("has a user, and keys belong into traces.headers_file"));
         }
-        match endpoint.uri().scheme_str() {
-            Some("http") if config.ca_file.as_os_str().is_empty() => {}
+        let authority = read("traces.ca_file", &config.ca_file)?;
+        let has_tls = match endpoint.uri().scheme_str() {
+            Some("http") if authority.is_none() => false,
             Some("http") => return Err(wrong("has no TLS, and traces.ca_file is set")),
-            Some("https") => {
-                let tls = match read("traces.ca_file", &config.ca_file)? {
-                    Some(pem) => ClientTlsConfig::new().ca_certificate(Certificate::from_pem(pem)),
-                    None => ClientTlsConfig::new().with_native_roots(),
-                };
-                endpoint = endpoint.tls_config(tls).map_err(|error| {
-                    wrong(&format!(
-                        "has no usable TLS: {}",
-                        cause(&Status::from_error(error.into()))
-                    ))
-                })?;
-            }
+            Some("https") => true,
             _ => return Err(wrong("has neither http:// nor https://")),
-        }
-        let headers = read("traces.headers_file", &config.headers_file)?.unwrap_or_default();
-        Ok(Some(Self {
-            endpoint: endpoint.connect_timeout(TIMEOUT),
-            headers: parse_headers(&headers)?,
-            compression: match config.compression {
-                TraceCompression::Gzip => Some(CompressionEncoding::Gzip),
-                TraceCompression::Zstd => Some(CompressionEncoding::Zstd),
-                TraceCompression::None => None,
-            },
+        };
+        let way = match endpoint.uri().path().len() > 1 {
+            true => {
+                http_client(has_tls, authority).map(|client| Way::Http(client, given.to_owned()))
+            }
+            false => with_tls(endpoint, has_tls, authority).map(|of| Way::Grpc(Box::new(of))),
+        };
+        let of_variable = || config.variables.as_ref().map(lines_of);
+        let headers = read("traces.headers_file", &config.headers_file)?.or_else(of_variable);
+        Ok(Self {
+            way: way.map_err(|reason| wrong(&format!("has no usable TLS: {reason}")))?,
+            headers: parse_headers(&headers.unwrap_or_default())?,
+            compression: config.compression,
             service_name: config.service_name.clone(),
-        }))
+        })
     }
 
-    async fn send(&self, channel: Channel, batch: Batch) -> Result<(), String> {
-        let mut grpc = self.compression.into_iter().fold(Grpc::new(channel), Grpc::send_compressed);
-        let mut request = tonic::Request::new(batch.into_request(&self.service_name));
+    /// Makes one attempt. `channel` keeps a connection of gRPC between attempts.
+    pub(super) async fn send(
+        &self,
+        channel: &mut Option<Channel>,
+        batch: &otlp::ExportTraceServiceRequest,
+    ) -> Answer {
+        let sending = async {
+            match &self.way {
+                Way::Grpc(to) => {
+                    self.over_grpc(channel.get_or_insert_with(|| to.connect_lazy()).clone(), batch)
+                        .await
+                }
+                Way::Http(client, url) => self.over_http(client.post(url), batch).await,
+            }
+        };
+        let reason = format!("no answer within {} s", TIMEOUT.as_secs());
+        let answer = tokio::time::timeout(TIMEOUT, sending).await;
+        // It may have arrived, and a collector that hangs is not helped by more.
+        let answer = answer.unwrap_or(Err(Refusal { reason, may_pass: false }));
+        // A connection whose other end has vanished would never fail by itself.
+        channel.take_if(|_| answer.is_err());
+        answer
+    }
+
+    async fn over_grpc(&self, channel: Channel, batch: &otlp::ExportTraceServiceRequest) -> Answer {
+        let mut grpc = match self.compression {
+            TraceCompression::Gzip => Grpc::new(channel).send_compressed(CompressionEncoding::Gzip),
+            TraceCompression::Zstd => Grpc::new(channel).send_compressed(CompressionEncoding::Zstd),
+            TraceCompression::None => Grpc::new(channel),
+        };
+        let mut request = tonic::Request::new(batch.clone());
         request.metadata_mut().clone_from(&self.headers);
-        grpc.ready().await.map_err(|error| cause(&Status::from_error(error.into())))?;
+        grpc.ready().await.map_err(broken)?;
         let answer =
             grpc.unary(request, PathAndQuery::from_static(EXPORT), SizedCodec::default()).await;
-        let answer: otlp::ExportTraceServiceResponse = answer
-            .map_err(|status| format!("{}: {}", code_name(status.code()), status.message()))?
-            .into_inner();
-        match answer.partial_success.filter(|of| of.rejected_spans > 0) {
-            Some(of) => {
-                Err(format!("it rejected {} spans: {}", of.rejected_spans, of.error_message))
-            }
-            None => Ok(()),
-        }
+        answer.map(tonic::Response::into_inner).map_err(|status| Refusal {
+            reason: format!("{}: {}", code_name(status.code()), status.message()),
+            may_pass: matches!(status.code(), Code::Unavailable | Code::Aborted),
+        })
     }
+
+    async fn over_http(
+        &self,
+        request: reqwest::RequestBuilder,
+        batch: &otlp::ExportTraceServiceRequest,
+    ) -> Answer {
+        let (mut headers, plain) = (self.headers.clone().into_headers(), batch.encode_to_vec());
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/x-protobuf"));
+        let (coding, body) = match self.compression {
+            TraceCompression::Gzip => {
+                let mut packer =
+                    flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+                (Some("gzip"), packer.write_all(&plain).and_then(|()| packer.finish()))
+            }
+            TraceCompression::Zstd => (Some("zstd"), zstd::bulk::compress(&plain, 1)),
+            TraceCompression::None => (None, Ok(plain)),
+        };
+        headers.extend(
+            coding.map(|coding| (header::CONTENT_ENCODING, HeaderValue::from_static(coding))),
+        );
+        let sent = request.headers(headers).body(body.map_err(broken)?).send().await;
+        let mut response = sent.map_err(|error| broken(error.without_url()))?;
+        let (status, mut body) = (response.status(), Vec::new());
+        if !status.is_success() {
+            let may_pass =
+                status == StatusCode::TOO_MANY_REQUESTS || (502..=504).contains(&status.as_u16());
+            return Err(Refusal { reason: format!("it answers {status}"), may_pass });
+        }
+        while let Some(chunk) =
+            response.chunk().await.ok().flatten().filter(|_| body.len() < ANSWER_BYTES_MAX)
+        {
+            body.extend_from_slice(&chunk);
+        }
+        // The status has said that the batch is taken. Some collectors answer with JSON.
+        Ok(otlp::ExportTraceServiceResponse::decode(&body[..]).unwrap_or_default())
+    }
+}
+
+fn broken(error: impl std::error::Error + Send + Sync + 'static) -> Refusal {
+    Refusal { reason: cause(&Status::from_error(error.into())), may_pass: true }
+}
+
+fn with_tls(
+    endpoint: Endpoint,
+    has_tls: bool,
+    authority: Option<String>,
+) -> Result<Endpoint, String> {
+    let endpoint = endpoint.connect_timeout(TIMEOUT);
+    let tls = match authority {
+        _ if !has_tls => return Ok(endpoint),
+        Some(pem) => ClientTlsConfig::new().ca_certificate(Certificate::from_pem(pem)),
+        None => ClientTlsConfig::new().with_native_roots(),
+    };
+    endpoint.tls_config(tls).map_err(|error| broken(error).reason)
+}
+
+fn http_client(has_tls: bool, authority: Option<String>) -> Result<reqwest::Client, String> {
+    // There is one provider per process, and it may already be installed.
+    let _installed = rustls::crypto::ring::default_provider().install_default();
+    let client = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none());
+    let own =
+        authority.map(|pem| reqwest::Certificate::from_pem_bundle(pem.as_bytes())).transpose();
+    let client = match own.map_err(|error| broken(error).reason)? {
+        None if has_tls => client,
+        // Without TLS the system need not have authorities.
+        own => client.tls_certs_only(own.unwrap_or_default()),
+    };
+    client.build().map_err(|error| broken(error).reason)
+}
+
+/// The headers of OpenTelemetry's variable, which are `name=value` in percent-encoding, with commas.
+fn lines_of(TraceHeaders(text): &TraceHeaders) -> String {
+    let decoded = |pair| percent_encoding::percent_decode_str(pair).decode_utf8_lossy();
+    Vec::from_iter(text.split(',').map(decoded)).join("\n")
 }
 
 fn read(key: &'static str, path: &Path) -> Result<Option<String>, ConfigError> {
@@ -146,60 +246,6 @@ fn parse_headers(text: &str) -> Result<MetadataMap, ConfigError> {
     Ok(headers)
 }
 
-impl Exports {
-    pub(super) fn new(collector: Option<Collector>) -> Self {
-        Self { collector, count: AtomicU64::new(0), failure: Mutex::default() }
-    }
-
-    /// The traces that the collector has taken.
-    pub(super) fn count(&self) -> u64 {
-        self.count.load(Ordering::Relaxed)
-    }
-
-    pub(super) fn failure(&self) -> Option<String> {
-        self.failure.lock().clone()
-    }
-
-    /// Sends what is queued, until the task is aborted.
-    pub(super) async fn run(&self, queue: &TraceQueue, node: impl Fn() -> NodeId) {
-        let Some((collector, mut receiver)) = self.collector.as_ref().zip(queue.take_receiver())
-        else {
-            return;
-        };
-        let mut channel = collector.endpoint.connect_lazy();
-        while let Some(first) = receiver.recv().await {
-            let mut batch = Batch::default();
-            batch.add(node(), &first);
-            let gather = async {
-                while batch.traces < BATCH_TRACES_MAX
-                    && batch.span_count() < BATCH_SPANS_MAX
-                    && let Some(ended) = receiver.recv().await
-                {
-                    batch.add(node(), &ended);
-                }
-            };
-            let _is_full = tokio::time::timeout(GATHERING, gather).await;
-            let traces = batch.traces;
-            let sent = tokio::time::timeout(TIMEOUT, collector.send(channel.clone(), batch)).await;
-            let failure = sent
-                .unwrap_or_else(|_| Err(format!("no answer within {} s", TIMEOUT.as_secs())))
-                .err();
-            if failure.is_some() {
-                queue.count_dropped("collector", traces);
-                // A connection whose other end has vanished would never fail by itself.
-                channel = collector.endpoint.connect_lazy();
-            } else {
-                self.count.fetch_add(traces, Ordering::Relaxed);
-            }
-            match (std::mem::replace(&mut *self.failure.lock(), failure.clone()), failure) {
-                (None, Some(failure)) => tracing::warn!("the collector takes no traces: {failure}"),
-                (Some(_), None) => tracing::info!("the collector takes traces again"),
-                (None, None) | (Some(_), Some(_)) => {}
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -211,15 +257,19 @@ mod tests {
                 .unwrap();
         assert_eq!(headers.get("authorization").unwrap(), "Basic YQ==");
         assert_eq!(headers.get("x-team").unwrap(), "a:b");
+        let variable = lines_of(&TraceHeaders("Authorization=Basic%20YQ==, a=b%2Cc".to_owned()));
+        let headers = parse_headers(&variable).unwrap();
+        assert!(
+            headers.get("authorization").unwrap() == "Basic YQ=="
+                && headers.get("a").unwrap() == "b,c"
+        );
         let error = parse_headers("a: b\nsecret").unwrap_err().to_string();
         assert!(error.contains("line 2") && !error.contains("secret"), "{error}");
     }
 
     #[test]
     fn a_wrong_endpoint_is_refused_with_the_right_form() {
-        for endpoint in
-            ["localhost:4317", "http://localhost:4318/v1/traces", "grpc://a:1", "http://u:p@a:1"]
-        {
+        for endpoint in ["localhost:4317", "grpc://a:1", "http://u:p@a:1"] {
             let config = TracesConfig { endpoint: endpoint.to_owned(), ..TracesConfig::default() };
             let error = Collector::of(&config).err().expect(endpoint).to_string();
             assert!(error.contains("http://HOST:4317"), "{error}");

@@ -25,6 +25,9 @@ impl Monitor {
             l1_capacity_bytes: of.l1_capacity_bytes,
             l2_capacity_bytes: of.l2.capacity_bytes,
             failure: of.failure,
+            unreadable: of.unreadable.into_iter().map(|of| (of.collection, of.reason)).collect(),
+            barrier: of.barrier,
+            upload_failure: of.upload_failure,
         });
         let node = NodeSigns {
             search_threads: activity.search_threads,
@@ -42,6 +45,7 @@ impl Monitor {
             log_failure: engine.failure(),
             levels: Some((level.in_force, level.program)),
             digest_mismatches: activity.digest_mismatches,
+            closed_shards: engine.closed_shards(),
             lagging,
             ..settings_signs(&self.config, &self.files)
         };

@@ -19,6 +19,16 @@ const SERVER: i32 = 2;
 const CLIENT: i32 = 3;
 const ERROR: i32 = 2;
 
+/// By OpenTelemetry's conventions, only these codes are errors of a server's span.
+const SERVER_FAULTS: [Code; 6] = [
+    Code::Unknown,
+    Code::DeadlineExceeded,
+    Code::Unimplemented,
+    Code::Internal,
+    Code::Unavailable,
+    Code::DataLoss,
+];
+
 /// The spans of several traces, by the node that did the work.
 #[derive(Default)]
 pub(super) struct Batch {
@@ -83,11 +93,14 @@ impl Writer<'_> {
     /// Adds a span. Its time is in microseconds from the request's start.
     fn span(&mut self, place: Place, number: usize, name: &str, us: Range<u64>) -> &mut otlp::Span {
         let (trace, start) = (self.ended.trace, self.ended.start_unix_us);
+        let state = self.ended.trace_state.as_ref().filter(|_| trace.parent.is_some());
+        let state = state.and_then(|state| state.to_str().ok());
         let spans = self.batch.spans.entry(place.node).or_default();
         spans.push(otlp::Span {
             trace_id: big_endian(trace.id, 16),
             span_id: big_endian(trace.span_id(number).into(), 8),
             parent_span_id: place.parent.map(|id| big_endian(id.into(), 8)).unwrap_or_default(),
+            trace_state: state.unwrap_or_default().to_owned(),
             name: name.to_owned(),
             kind: INTERNAL,
             start_time_unix_nano: (start + us.start).saturating_mul(1_000),
@@ -106,8 +119,12 @@ impl Writer<'_> {
         let Ended { rpc, code, trace, notes, .. } = self.ended;
         let (service, method) = rpc.name().split_once('.').unwrap_or_default();
         let package = if rpc.is_ours() { "vicinal.v1." } else { "" };
+        let (system, name) =
+            if self.ended.is_json { ("connect_rpc", "connectrpc") } else { ("grpc", "grpc") };
         let mut attributes = vec![
-            text("rpc.system", "grpc"),
+            text("rpc.system", system),
+            text("rpc.system.name", name),
+            text("rpc.response.status_code", code_name(*code)),
             text("rpc.service", format!("{package}{service}")),
             text("rpc.method", method),
             count("rpc.grpc.status_code", *code as u64),
@@ -131,7 +148,7 @@ impl Writer<'_> {
             ]);
         }
         // The message of an error may quote the request.
-        let status = (*code != Code::Ok).then(|| failed(code_name(*code)));
+        let status = SERVER_FAULTS.contains(code).then(|| failed(code_name(*code)));
         let whole = 0..micros(self.ended.journal.total());
         let span = self.span(Place { node, parent: trace.parent }, 0, rpc.name(), whole);
         (span.kind, span.attributes, span.status) = (SERVER, attributes, status);

@@ -42,6 +42,10 @@ impl<Q, A> Job<'_, Q, A> {
             parent.set_sensitive(true);
             request.metadata_mut().insert("traceparent", parent);
         }
+        let state = self.call.record().facts.lock().trace_state.clone();
+        if let Some(state) = state.and_then(|of| AsciiMetadataValue::try_from(of.as_bytes()).ok()) {
+            request.metadata_mut().insert("tracestate", state);
+        }
         let mut work = Bytes::new();
         let outcome = self.send(node, header, cancel, (request, &mut work)).await;
         let word = match outcome {

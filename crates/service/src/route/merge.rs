@@ -66,8 +66,11 @@ pub(crate) fn get(
         }
         let found =
             convert::ids_of(asked.as_ref()).into_iter().filter_map(|id| places.get(&id).copied());
+        let found = Vec::from_iter(found);
+        let version = |(part, row): &(usize, usize)| answers[*part].versions.get(*row).cloned();
         Ok(v1::GetResponse {
-            rows: Some(columns::take(&blocks, &found.collect::<Vec<_>>())?),
+            versions: found.iter().map(version).collect::<Option<_>>().unwrap_or_default(),
+            rows: Some(columns::take(&blocks, &found)?),
             missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
             ..Default::default()
         })

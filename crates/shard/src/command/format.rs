@@ -12,7 +12,7 @@
 //! |        |       | filter, 7 for a fence or layout, 12 for a split, else   |
 //! |        |       | 1; more if the                                          |
 //! |        |       | content of its parts needs more: 9 for a long text, 13  |
-//! |        |       | or 14 for an extended filter                            |
+//! |        |       | or 14 for an extended filter, 15 for parts 14 and 15    |
 //! |      8 |     4 | database                                                |
 //! |     12 |     4 | collection                                              |
 //! |     16 |     4 | schema version of the rows                              |
@@ -28,6 +28,8 @@
 //! |        |       | cut for, modulo 256                                     |
 //! |     64 |  16·n | parts: kind (4), column (4), length (8)                 |
 //! |      … |     … | the parts' bytes, each starting at a multiple of 64     |
+//! |      … |     4 | the digest of its request, or nothing; programs that do |
+//! |        |       | not know it pass it over                                |
 //!
 //! Parts: 1 ids (a column), 2 vectors (rows × row bytes), 3 norms (rows × f32),
 //! 4 scalars (a column), 5 text (JSON of a fence, a layout or a catalogue command), 6 filter (JSON of its
@@ -45,6 +47,18 @@
 //!
 //! Part 13 is empty, and needs level 14. It makes an update fill in vectors: the values of its column
 //! are not set, and a row is left out unless it has its value and lacks the vectors.
+//!
+//! Part 14 has a version for each id: log index (8), ordinal (4). A row is left out unless it has that
+//! version. Index 0 stands for no row.
+//!
+//! Part 15 holds values that an update copies, so that nobody needs the store to apply it. It is a
+//! command of its own: an upsert with part 14 in the place of ids. An empty one says that they are too
+//! many. There may be several.
+
+mod additions;
+
+pub use additions::with_digest;
+pub(crate) use additions::{decode_versions, digest_of, encode_versions, with_parts};
 
 use super::clock::CommandTime;
 use bytes::Bytes;
@@ -56,7 +70,7 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 pub const VERSION: u16 = 1;
 
 /// The highest feature level that this node can apply. The catalogue decides which may be written.
-pub const FEATURE_LEVEL: u32 = 14;
+pub const FEATURE_LEVEL: u32 = 15;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
@@ -75,6 +89,7 @@ const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [
     [0, 21, 0],
     [0, 22, 0],
     [0, 23, 0],
+    [0, 26, 0],
 ];
 
 const FORMAT: Range<usize> = 0..2;
@@ -175,6 +190,10 @@ pub enum PartKind {
     Key,
     /// Marks the column of the texts that the vectors of an update were made of.
     Source,
+    /// The versions that the rows of the ids must have.
+    Versions,
+    /// Values that an update copies.
+    Carried,
 }
 
 /// A named piece of a command's body.
@@ -270,6 +289,8 @@ impl PartKind {
             Self::NullVectors => 10,
             Self::Key => 12,
             Self::Source => 13,
+            Self::Versions => 14,
+            Self::Carried => 15,
         }
     }
 
@@ -285,6 +306,7 @@ impl PartKind {
             Self::NullVectors => 5,
             Self::Key => 12,
             Self::Source => 14,
+            Self::Versions | Self::Carried => 15,
             Self::Condition | Self::Living => of_filters.max(4),
         }
     }
@@ -303,6 +325,8 @@ impl PartKind {
             Self::NullVectors,
             Self::Key,
             Self::Source,
+            Self::Versions,
+            Self::Carried,
         ];
         all.into_iter().find(|kind| kind.code() == code)
     }
@@ -312,7 +336,7 @@ impl PartKind {
 pub(crate) fn encode(envelope: &Envelope, parts: &[Part]) -> Bytes {
     let table_end = HEADER_BYTES + parts.len() * PART_BYTES;
     let body: usize = parts.iter().map(|part| part.bytes.len().next_multiple_of(ALIGNMENT)).sum();
-    let mut out = Vec::with_capacity(table_end.next_multiple_of(ALIGNMENT) + body);
+    let mut out = Vec::with_capacity(table_end.next_multiple_of(ALIGNMENT) + body + 4);
     out.resize(HEADER_BYTES, 0);
     let request = envelope.request.map_or([0; 16], |request| request.0);
     let parts_len = u32::try_from(parts.len()).expect("a schema's columns are few");
@@ -346,7 +370,7 @@ pub(crate) fn encode(envelope: &Envelope, parts: &[Part]) -> Bytes {
 }
 
 /// The feature level of a command that this program has encoded.
-pub(super) fn level_of(command: &[u8]) -> u32 {
+pub(crate) fn level_of(command: &[u8]) -> u32 {
     u32::from_le_bytes(field(command, LEVEL))
 }
 

@@ -2,12 +2,12 @@
 
 use super::Header;
 use super::filter::{decode_part, filter_part};
-use super::format::{CommandError, Envelope, Part, PartKind};
+use super::format::{self, CommandError, Envelope, Part, PartKind};
 use crate::write::{Missing, UpsertCondition};
 use bytes::Bytes;
 use vicinal_filter::{Expression, Parameters, RowFilter, Value};
 use vicinal_segment::CompiledFilter;
-use vicinal_types::{CollectionSpec, ColumnId, Result, Schema, TenantKey};
+use vicinal_types::{CollectionSpec, ColumnId, Result, Schema, TenantKey, Version};
 
 /// The conditions that decide which rows a write finds, and whether it writes.
 #[derive(Default)]
@@ -20,6 +20,8 @@ pub(crate) struct Guard {
     pub(crate) existing_only: bool,
     /// The tenant of the ids of a delete or an update, if the collection has a shard key.
     pub(crate) key: Option<TenantKey>,
+    /// The version that the row of each id must have.
+    pub(crate) versions: Option<Vec<Version>>,
 }
 
 impl Guard {
@@ -63,6 +65,11 @@ pub fn guard_parts(
     Ok(parts)
 }
 
+/// Writes the version that the row of each id must have.
+pub fn versions_part(versions: impl Iterator<Item = Version>) -> Part {
+    Part { kind: PartKind::Versions, column: ColumnId(0), bytes: format::encode_versions(versions) }
+}
+
 /// The guard of a write.
 pub(crate) fn decode_guard(
     envelope: &Envelope,
@@ -79,6 +86,9 @@ pub(crate) fn decode_guard(
         condition: filter(PartKind::Condition)?,
         existing_only: find(PartKind::ExistingOnly).is_some(),
         key: find(PartKind::Key).map(super::key::decode_key).transpose()?,
+        versions: find(PartKind::Versions)
+            .map(|part| format::decode_versions(&part.bytes, envelope.rows as usize))
+            .transpose()?,
     })
 }
 

@@ -38,8 +38,11 @@ impl NeededLevel {
         feature: "filters with `any_item`, `ilike`, or functions of numbers, places or letters",
     };
 
-    /// What the filters of writes may need, ascending. A shard records the last write of each.
-    pub const OF_FILTERS: [Self; 2] = [Self::EXTENDED_FILTERS, Self::FILTER_FUNCTIONS];
+    /// Writes on the condition of a row's version. Updates carry far values from this level on.
+    pub const VERSIONS: Self = Self { level: 15, feature: "versions of rows" };
+
+    /// What a write may need only while it is in the log, ascending. A shard records the last of each.
+    pub const OF_LOG: [Self; 3] = [Self::EXTENDED_FILTERS, Self::FILTER_FUNCTIONS, Self::VERSIONS];
 
     /// The highest level that a write can need without a record of it in its shard.
     #[expect(clippy::cast_possible_truncation, reason = "the list is short")]
@@ -48,7 +51,7 @@ impl NeededLevel {
     /// The need of a shard's command that this program has encoded.
     pub fn of_rows(command: &[u8]) -> Self {
         let level = format::level_of(command);
-        if let Some(need) = Self::OF_FILTERS.into_iter().find(|need| need.level == level) {
+        if let Some(need) = Self::OF_LOG.into_iter().find(|need| need.level == level) {
             return need;
         }
         if level > Self::LONG_TEXTS.level {

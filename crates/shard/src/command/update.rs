@@ -5,14 +5,14 @@ use super::format::{CommandError, Envelope, Kind, Part, PartKind};
 use super::guard::{Guard, decode_guard};
 use super::need::level_of_values;
 use super::nulls::NullVectors;
-use super::{Header, Parts, decode_ids, part, push_columns};
+use super::{Carried, Header, Parts, decode_ids, part, push_columns};
 use crate::write::Selection;
 use arrow_array::ArrayRef;
 use bytes::Bytes;
 use std::sync::Arc;
 use vicinal_segment::columns::ids_to_array;
 use vicinal_segment::vectors::Encoded;
-use vicinal_segment::{CompiledFilter, VectorPart};
+use vicinal_segment::{CompiledFilter, VectorPart, goes_far};
 use vicinal_types::{ColumnId, Ids, Result, Schema, limits};
 
 /// New values that passed validation, in stored form.
@@ -42,6 +42,8 @@ pub(crate) struct Updated {
     pub(crate) copies_dropped: bool,
     /// If it fills in vectors: the column that they were made of, and the text of each.
     pub(crate) source: Option<(ColumnId, ArrayRef)>,
+    /// Values that it copies, and that may be in the store.
+    pub(crate) carried: Carried,
 }
 
 /// Which rows are updated.
@@ -58,6 +60,13 @@ impl Updated {
     pub(crate) fn copies(&self, column: ColumnId) -> bool {
         self.scalars(column).is_none()
             && (self.copies_dropped || self.schema.columns().iter().any(|of| of.id == column))
+    }
+
+    /// The columns that the rows keep, and that go to the store with a segment.
+    pub(crate) fn movable_copies(&self) -> Vec<ColumnId> {
+        let movable = self.schema.columns().iter().filter(|column| goes_far(column));
+        let is_kept = |id: &ColumnId| self.vectors(*id).is_none() && self.scalars(*id).is_none();
+        movable.map(|column| column.id).filter(is_kept).collect()
     }
 
     /// New values of a vector column.
@@ -142,5 +151,6 @@ pub(crate) fn decode_update(
         vectors: vectors.collect::<Result<_, _>>()?,
         scalars,
         source: source.transpose()?,
+        carried: Carried::decode(parts, schema)?,
     })
 }

@@ -38,6 +38,7 @@ impl Devices {
             Ok(known) => {
                 let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
                 metrics::counter!("vicinal_gpu_builds_total").increment(1);
+                metrics::histogram!("vicinal_gpu_build_seconds").record(seconds);
                 tracing::info!(rows = rows.len(), seconds, "a GPU began the build of {params}");
                 return Ok(known);
             }

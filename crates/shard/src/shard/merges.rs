@@ -414,12 +414,15 @@ impl Merges {
 
     /// Queues a merge. Returns whether there was room for it.
     fn queue_merge(self: &Arc<Self>, background: &Arc<Background>, merge: Merge) -> bool {
+        let is_far = self.goes_far(&merge.segments);
+        if is_far && self.awaits_updates() {
+            return false;
+        }
         let work = self.merge_cost((&merge).into(), Deletions::Durable);
         let Some(share) = background.work().take(work) else { return false };
         let segments = merge.segments.clone();
         let cancel = self.base.cancel.part();
         let (bytes, cancel_it) = (work.memory, cancel.clone());
-        let is_far = self.goes_far(&segments);
         let planned = Planned {
             merge,
             is_far,

@@ -62,6 +62,7 @@ impl Shard {
             splits: Default::default(),
             fetching: Default::default(),
             entrance: Arc::default(),
+            proposing: Default::default(),
             applied_index: AtomicU64::new(applied.index),
             has_long_texts: AtomicBool::new(has_long_texts),
             has_lost_requests,

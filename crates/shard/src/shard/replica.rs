@@ -112,6 +112,8 @@ impl Shard {
     pub fn is_sure_of(&self, command: &[u8]) -> bool {
         let is_current = |stamp: format::Stamp| stamp.schema_version == self.base.fence_version();
         !format::is_update(command)
+            // Its caller must learn whether its rows had the versions.
+            && format::level_of(command) != crate::command::NeededLevel::VERSIONS.level
             && format::stamp_of(command).is_ok_and(is_current)
             && !self.splits.is_open()
             && format::is_cut_for(command, self.view().splits)

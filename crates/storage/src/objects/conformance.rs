@@ -24,7 +24,7 @@ fn content(len: usize) -> Bytes {
 fn put(objects: &dyn Objects, name: &str, bytes: &Bytes) {
     // Parts have odd sizes, and one is empty.
     let parts = bytes.chunks(70_001).map(|part| bytes.slice_ref(part)).chain([Bytes::new()]);
-    objects.put(name, &mut parts.map(Ok), &Cancel::never()).expect("a put succeeds");
+    objects.put(name, 0, &mut parts.map(Ok), &Cancel::never()).expect("a put succeeds");
 }
 
 fn check_missing(objects: &dyn Objects) {
@@ -60,7 +60,8 @@ fn check_ranges(objects: &dyn Objects, large_bytes: usize) {
 fn check_failed_put(objects: &dyn Objects, large_bytes: usize) {
     let never = Cancel::never();
     let parts = [Ok(content(large_bytes)), Err(Error::internal("no more"))];
-    let error = objects.put("failed/a", &mut parts.into_iter(), &never).expect_err("a part fails");
+    let error =
+        objects.put("failed/a", 0, &mut parts.into_iter(), &never).expect_err("a part fails");
     assert_eq!(error.kind(), ErrorKind::Internal, "the error of the part is returned: {error}");
     assert_eq!(objects.list("failed", &never).expect("a list"), [], "nobody sees half an object");
 }

@@ -34,8 +34,25 @@ pub struct StoreFaults {
     pub denies: bool,
 }
 
+/// What is wrong with one object of a [`SimObjects`]. Its bytes stay as they are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ObjectFault {
+    /// Reads do not find it.
+    Lost,
+    /// Reads get a flipped bit at this offset, modulo its size.
+    Damaged(u64),
+    /// Reads are refused.
+    Archived,
+    /// Reads get no answer in the time that a request has.
+    Slow,
+    /// Reads wait until the caller gives up. It needs real threads.
+    Hanging,
+}
+
 #[derive(Debug)]
 struct State {
+    broken: BTreeMap<String, ObjectFault>,
+    ignores_conditions: bool,
     objects: BTreeMap<String, Bytes>,
     faults: StoreFaults,
     rng: Rng,
@@ -47,8 +64,9 @@ impl SimObjects {
     /// An empty store without faults.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        let (objects, faults, removed) = Default::default();
-        let state = State { objects, faults, rng: Rng(seed), requests: 0, removed };
+        let (objects, faults, removed, broken, ignores_conditions) = Default::default();
+        let (rng, requests) = (Rng(seed), 0);
+        let state = State { broken, ignores_conditions, objects, faults, rng, requests, removed };
         Self { state: Arc::new(Mutex::new(state)) }
     }
 
@@ -63,6 +81,18 @@ impl SimObjects {
     /// Sets the faults of later requests.
     pub fn set_faults(&self, faults: StoreFaults) {
         self.state.lock().faults = faults;
+    }
+
+    /// Gives an object a fault, or mends it.
+    pub fn set_object_fault(&self, name: &str, fault: Option<ObjectFault>) {
+        let broken = &mut self.state.lock().broken;
+        broken.remove(name);
+        broken.extend(fault.map(|fault| (name.to_owned(), fault)));
+    }
+
+    /// Lets every later `create` replace its object, as some stores do.
+    pub fn ignore_conditions(&self) {
+        self.state.lock().ignores_conditions = true;
     }
 
     /// The requests so far, failed ones included.
@@ -90,7 +120,7 @@ impl SimObjects {
         run: impl FnOnce(&mut State) -> Result<T>,
     ) -> Result<T> {
         self.state.lock().requests += 1;
-        while self.state.lock().faults.hangs {
+        while self.state.lock().hangs(name) {
             cancel.check()?;
             std::thread::park_timeout(LOOK);
         }
@@ -116,8 +146,28 @@ impl SimObjects {
 }
 
 impl State {
-    fn object(&self, name: &str) -> Result<&Bytes> {
-        self.objects.get(name).ok_or_else(|| Error::not_found(format!("the store has no {name}")))
+    fn hangs(&self, name: &str) -> bool {
+        self.faults.hangs || self.broken.get(name) == Some(&ObjectFault::Hanging)
+    }
+
+    fn object(&self, name: &str) -> Result<Bytes> {
+        let missing = || Error::not_found(format!("the store has no {name}"));
+        let object = self.objects.get(name).ok_or_else(missing)?;
+        match self.broken.get(name) {
+            None => Ok(object.clone()),
+            Some(ObjectFault::Lost) => Err(missing()),
+            Some(ObjectFault::Damaged(at)) => {
+                let mut bytes = object.to_vec();
+                bytes[usize::try_from(at % object.len() as u64).expect("below a length")] ^= 1;
+                Ok(bytes.into())
+            }
+            Some(ObjectFault::Archived) => {
+                Err(Error::denied(format!("{name} in the store: 403 InvalidObjectState")))
+            }
+            Some(ObjectFault::Slow | ObjectFault::Hanging) => {
+                Err(Error::unavailable(format!("{name} in the store: no answer came in time")))
+            }
+        }
     }
 
     fn write(&mut self, name: &str, bytes: Bytes) -> Result<()> {
@@ -143,12 +193,13 @@ impl Objects for SimObjects {
     }
 
     fn get(&self, name: &str, cancel: &Cancel) -> Result<Bytes> {
-        self.request(name, cancel, |state| state.object(name).cloned())
+        self.request(name, cancel, |state| state.object(name))
     }
 
     fn put(
         &self,
         name: &str,
+        _: u64,
         parts: &mut dyn Iterator<Item = Result<Bytes>>,
         cancel: &Cancel,
     ) -> Result<()> {
@@ -158,7 +209,7 @@ impl Objects for SimObjects {
 
     fn create(&self, name: &str, bytes: Bytes, cancel: &Cancel) -> Result<bool> {
         self.request(name, cancel, |state| {
-            let is_new = !state.objects.contains_key(name);
+            let is_new = state.ignores_conditions || !state.objects.contains_key(name);
             if is_new { state.write(name, bytes).map(|()| true) } else { Ok(false) }
         })
     }

@@ -4,6 +4,9 @@ use object_store::ClientConfigKey;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key};
 use url::Url;
 
+const LINE_BREAK: &str =
+    "has a line break or another control character; `echo` adds one without -n";
+
 /// Checks the `AWS_` variables that became settings of the builder, and the bucket's name. A
 /// message names the variable. It never shows the value, which may be a secret.
 pub(super) fn check(
@@ -11,13 +14,39 @@ pub(super) fn check(
     store: &Url,
     variables: &[(String, String)],
 ) -> Result<(), String> {
-    for (name, value) in variables {
+    for (name, value) in variables.iter().filter(|(name, _)| name.starts_with("AWS_")) {
         let Ok(key) = name.to_ascii_lowercase().parse::<Key>() else { continue };
         let is_used = builder.get_config_value(&key).as_ref() == Some(value);
         if is_used && let Some(fault) = fault(builder, key, value) {
             return Err(format!("{name} in the server's environment {fault}"));
         }
     }
+    check_name(store)
+}
+
+/// The same for the variables of Google or Azure.
+pub(super) fn check_other(
+    store: &Url,
+    variables: &[(String, String)],
+    prefix: &str,
+) -> Result<(), String> {
+    for (name, value) in variables.iter().filter(|(name, _)| name.starts_with(prefix)) {
+        let ends = |ends: &[&str]| ends.iter().any(|end| name.ends_with(end));
+        if ends(&["_TOKEN", "_ACCOUNT_NAME", "_URL", "_ENDPOINT"])
+            && value.contains(char::is_control)
+        {
+            return Err(format!("{name} in the server's environment {LINE_BREAK}"));
+        }
+        if ends(&["GOOGLE_BASE_URL", "AZURE_STORAGE_ENDPOINT", "AZURE_ENDPOINT"])
+            && !is_web_url(value)
+        {
+            return Err(format!("{name} in the server's environment is not a URL with its scheme"));
+        }
+    }
+    check_name(store)
+}
+
+fn check_name(store: &Url) -> Result<(), String> {
     if format!("/{}", store.host_str().unwrap_or_default()).parse::<http::Uri>().is_err() {
         return Err("the bucket's name has a character that no URL may have".to_owned());
     }
@@ -36,7 +65,7 @@ fn fault(builder: &AmazonS3Builder, key: Key, value: &str) -> Option<&'static st
             | Key::Client(ClientConfigKey::DefaultContentType)
     );
     if (is_endpoint || is_region || is_sent) && value.contains(char::is_control) {
-        return Some("has a line break or another control character; `echo` adds one without -n");
+        return Some(LINE_BREAK);
     }
     if is_endpoint && !is_web_url(value) {
         return Some("is not a URL such as https://s3.example.com or http://127.0.0.1:9000");

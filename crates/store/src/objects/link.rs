@@ -1,6 +1,7 @@
 //! Single requests to a store, each with its turn and its time.
 
 use super::ObjectsOptions;
+use super::hedges::{Heard, Hedges};
 use crate::clients::Clients;
 use crate::place::{LINK_BYTES_PER_S, PART_BYTES, Place, key_of, path_of, wrong};
 use crate::{failure, unfinished};
@@ -12,6 +13,8 @@ use object_store::{
 };
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_stream::StreamExt as _;
@@ -42,11 +45,14 @@ pub(super) struct Link {
     prefix: Path,
     /// The root, if the store is a directory.
     root: Option<PathBuf>,
-    /// The store's URL, for messages.
+    /// The store's URL. It is for the log, since errors reach any reader.
     pub(super) url: String,
     pub(super) requests_max: usize,
-    turns: Semaphore,
+    turns: Arc<Semaphore>,
     patience: Duration,
+    hedges: Hedges,
+    /// The second in which a failure was last logged.
+    logged_s: AtomicU64,
 }
 
 /// What a request does, for its error.
@@ -79,16 +85,42 @@ impl Link {
             tracing::error!("far collections cannot be used: store {url} {reason}");
         }
         let requests_max = if options.requests == 0 { usual } else { options.requests };
-        let turns = Semaphore::new(requests_max);
-        Ok(Self { clients, prefix, root, url, requests_max, turns, patience })
+        let turns = Arc::new(Semaphore::new(requests_max));
+        let (hedges, logged_s) = Default::default();
+        Ok(Self { clients, prefix, root, url, requests_max, turns, patience, hedges, logged_s })
     }
 
-    /// Reads a range of an object, or all of it.
-    pub(super) async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Bytes> {
+    /// Reads a range of an object, or all of it. A bucket that lags is asked again.
+    pub(super) async fn read(
+        self: &Arc<Self>,
+        name: &str,
+        range: Option<Range<u64>>,
+    ) -> Result<Bytes> {
+        let (clients, _turn) = self.turn(Doing { action: "read", name }).await?;
+        if self.root.is_some() {
+            return self.read_once(clients, name, range, Heard::now()).await;
+        }
+        let attempt = |heard| {
+            let (this, clients) = (Arc::clone(self), clients.clone());
+            let (name, range) = (name.to_owned(), range.clone());
+            async move { this.read_once(&clients, &name, range, heard).await }
+        };
+        self.hedges.race(&self.turns, attempt).await
+    }
+
+    async fn read_once(
+        &self,
+        clients: &Clients,
+        name: &str,
+        range: Option<Range<u64>>,
+        heard: Heard,
+    ) -> Result<Bytes> {
         let (doing, path) = (Doing { action: "read", name }, path_of(&self.prefix, name));
-        let (clients, _turn) = self.turn(doing).await?;
         let options = GetOptions { range: range.clone().map(Into::into), ..GetOptions::default() };
+        let began = tokio::time::Instant::now();
         let got = self.within(self.patience, doing, clients.quick.get_opts(&path, options)).await?;
+        self.hedges.note_trip(began.elapsed());
+        heard.note();
         if let Some(range) = range.filter(|range| *range != got.range) {
             let reason = format!("it has {} bytes, and should have {}", got.meta.size, range.end);
             return Err(self.error(ErrorKind::Corrupt, doing, &reason));
@@ -100,6 +132,7 @@ impl Link {
             let mut body = got.into_stream();
             let mut bytes = Vec::with_capacity(expected.min(PART_BYTES));
             while let Some(part) = self.within(self.patience, doing, body.try_next()).await? {
+                heard.note();
                 bytes.extend_from_slice(&part);
             }
             bytes.into()
@@ -237,26 +270,27 @@ impl Link {
             let reason = format!("it has not answered for {} ms", time.as_millis());
             return Err(self.error(ErrorKind::Unavailable, doing, &reason));
         };
-        outcome.map_err(|error| match failure::kind(&error) {
+        outcome.map_err(|error| {
+            let mut kind = failure::kind(&error);
             // What a write misses is not its object.
-            ErrorKind::NotFound if doing.action == "write" => {
-                self.error(ErrorKind::Unavailable, doing, &failure::reason(&error))
+            if kind == ErrorKind::NotFound && doing.action == "write" {
+                kind = ErrorKind::Unavailable;
             }
-            ErrorKind::NotFound => {
-                Error::not_found(format!("there is no {} in store {}", doing.name, self.url))
+            if kind == ErrorKind::NotFound {
+                return Error::not_found(format!("there is no {} in the store", doing.name));
             }
-            kind @ (ErrorKind::Invalid
-            | ErrorKind::AlreadyExists
-            | ErrorKind::Conflict
-            | ErrorKind::Exhausted
-            | ErrorKind::Unavailable
-            | ErrorKind::Deadline
-            | ErrorKind::Cancelled
-            | ErrorKind::Unauthenticated
-            | ErrorKind::Denied
-            | ErrorKind::Corrupt
-            | ErrorKind::Internal) => self.error(kind, doing, &failure::reason(&error)),
+            self.log(doing, &error);
+            self.error(kind, doing, &failure::reason(&error))
         })
+    }
+
+    /// Logs one failure a second, with the addresses that errors leave out.
+    fn log(&self, Doing { action, name }: Doing<'_>, error: &object_store::Error) {
+        let now_s = SystemClock.unix_micros() / 1_000_000;
+        if self.logged_s.swap(now_s, Ordering::Relaxed) != now_s {
+            let (url, details) = (&self.url, failure::details(error));
+            tracing::warn!("a request to {action} {name} in store {url} has failed: {details}");
+        }
     }
 
     /// The time for all attempts of a request of an upload.
@@ -265,7 +299,7 @@ impl Link {
     }
 
     fn error(&self, kind: ErrorKind, Doing { action, name }: Doing<'_>, reason: &str) -> Error {
-        Error::new(kind, format!("cannot {action} {name} in store {}: {reason}", self.url))
+        Error::new(kind, format!("cannot {action} {name} in the store: {reason}"))
     }
 }
 

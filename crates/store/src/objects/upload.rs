@@ -2,7 +2,7 @@
 
 use super::StoreObjects;
 use super::link::PARTS_AT_ONCE;
-use crate::place::{PART_BYTES, PARTS_MAX};
+use crate::place::part_bytes;
 use bytes::Bytes;
 use object_store::{MultipartUpload, PutPayload};
 use std::collections::VecDeque;
@@ -10,9 +10,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 use vicinal_types::{Cancel, Result};
-
-/// The second half of an object's parts is so many times as large. That allows 360 GiB.
-const LATE_PART_FACTOR: usize = 8;
 
 /// Putting an object together takes as long as sending this share of it.
 const COMPLETE_SHARE: usize = 256;
@@ -28,16 +25,17 @@ struct Cutter<'a> {
     source: &'a mut dyn Iterator<Item = Result<Bytes>>,
     rest: Bytes,
     is_at_end: bool,
-    count: usize,
+    part_bytes: usize,
 }
 
 pub(super) fn put(
     objects: &StoreObjects,
-    name: &str,
+    (name, expected_bytes): (&str, u64),
     source: &mut dyn Iterator<Item = Result<Bytes>>,
     cancel: &Cancel,
 ) -> Result<()> {
-    let mut cutter = Cutter { source, rest: Bytes::new(), is_at_end: false, count: 0 };
+    let part_bytes = part_bytes(expected_bytes.saturating_mul(2));
+    let mut cutter = Cutter { source, rest: Bytes::new(), is_at_end: false, part_bytes };
     let first = cutter.next(cancel)?;
     if cutter.is_at_end {
         let put = objects.start(name, |link, name| async move { link.put(&name, first).await });
@@ -88,10 +86,7 @@ fn send(
 impl Cutter<'_> {
     /// The next part. Only the last one is short, and those after it are empty.
     fn next(&mut self, cancel: &Cancel) -> Result<PutPayload> {
-        let mut missing =
-            PART_BYTES * if self.count < PARTS_MAX / 2 { 1 } else { LATE_PART_FACTOR };
-        let mut part = Vec::new();
-        self.count += 1;
+        let (mut missing, mut part) = (self.part_bytes, Vec::new());
         while missing > 0 && !self.is_at_end {
             if self.rest.is_empty() {
                 cancel.check()?;

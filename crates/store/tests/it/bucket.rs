@@ -137,7 +137,7 @@ fn a_store_that_hangs_times_out() {
     refused(objects.get("a", &never), ErrorKind::Unavailable, silent);
     refused(objects.list("a", &never), ErrorKind::Unavailable, silent);
     refused(objects.create("a", content(1, 1), &never), ErrorKind::Unavailable, silent);
-    refused(objects.put("a", &mut std::iter::empty(), &never), ErrorKind::Unavailable, silent);
+    refused(objects.put("a", 0, &mut std::iter::empty(), &never), ErrorKind::Unavailable, silent);
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn a_part_is_sent_again_and_a_failed_upload_is_aborted() {
         });
         let mut parts = [Ok(content(1, PART_BYTES + 1))].into_iter();
         let objects = server.open();
-        let put = objects.put("a", &mut parts, &Cancel::never());
+        let put = objects.put("a", 0, &mut parts, &Cancel::never());
         if status == 503 {
             put.expect("the second attempt succeeds");
             assert_eq!((server.count("partNumber=2"), server.count("DELETE")), (2, 0));
@@ -174,7 +174,7 @@ fn an_upload_takes_only_a_few_parts_ahead_of_the_store() {
             server.sees_soon("PUT", 3);
             cancel.cancel();
         });
-        refused(objects.put("a", &mut parts, &cancel), ErrorKind::Cancelled, "cancelled");
+        refused(objects.put("a", 0, &mut parts, &cancel), ErrorKind::Cancelled, "cancelled");
     });
     assert!(taken <= 4 && server.count("PUT") == 3, "{taken} parts");
     assert!(server.sees_soon("DELETE", 1));
@@ -186,6 +186,41 @@ fn wrong_settings_fail_the_calls_and_not_the_start() {
     server.options.variables.push(("AWS_SESSION_TOKEN".to_owned(), "dummy\n".to_owned()));
     refused(server.open().get("a", &Cancel::never()), ErrorKind::Denied, "AWS_SESSION_TOKEN");
     assert_eq!(server.count(""), 0);
+}
+
+#[test]
+fn a_read_that_lags_is_sent_again() {
+    let is_first = AtomicBool::new(true);
+    let server = Scripted::start(move |_| {
+        let answer =
+            http(206, "x").map(|it| it.replace("etag", "content-range: bytes 0-0/1\r\netag"));
+        answer.filter(|_| !is_first.swap(false, Ordering::Relaxed))
+    });
+    let ranges = vec![ObjectRange { name: "a", bytes: 0..1 }; 20];
+    let outcomes = server.open().read(&ranges, &within(30_000));
+    assert!(outcomes.iter().all(|of| of.as_ref().is_ok_and(|bytes| bytes == "x")), "{outcomes:?}");
+    assert!(server.sees_soon("closed", 1), "the silent request is given up");
+}
+
+#[test]
+fn an_error_has_nothing_of_the_answer_but_its_code() {
+    let body = "<Error><Code>AccessDenied</Code><Message>arn:aws:iam::123456789012:user/ada</Message><Token-0>hush</Token-0></Error>";
+    let server = Scripted::start(move |_| http(403, body));
+    let error = server.open().get("a", &Cancel::never()).expect_err("it is refused").to_string();
+    assert!(error.contains("AccessDenied"), "{error}");
+    assert!(["123456789012", "hush", "127.0.0.1"].iter().all(|it| !error.contains(it)), "{error}");
+}
+
+/// Runs only under `tests/clouds.sh`, which starts the emulators and gives a URL and its variables.
+#[test]
+fn emulated_clouds_keep_the_contract() {
+    let Ok(words) = std::env::var("VICINAL_TEST_CLOUD") else { return };
+    let mut words = words.split_whitespace();
+    let options = ObjectsOptions::new(words.next().expect("a URL"));
+    let pairs = words.filter_map(|word| word.split_once('='));
+    let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let objects = StoreObjects::open(&ObjectsOptions { variables, ..options }).expect("a store");
+    check_objects(&objects, PART_BYTES * 2 + 5);
 }
 
 /// Runs only under `make test-s3`, which starts the server.

@@ -28,7 +28,7 @@ fn only_the_marker_makes_the_root_and_only_below_a_directory_that_exists() {
     let (parent, never) = (tempfile::tempdir().expect("a directory"), Cancel::never());
     let (disk, missing) = (parent.path().join("disk"), "the directory is missing");
     let objects = open(&disk.join("store"), 0);
-    let put = |len| objects.put("objects/a", &mut [Ok(content(1, len))].into_iter(), &never);
+    let put = |len| objects.put("objects/a", 0, &mut [Ok(content(1, len))].into_iter(), &never);
     refused(objects.create("STORE", content(1, 1), &never), ErrorKind::Unavailable, missing);
     FileDisk.create_dir_all(&disk).expect("a directory");
     refused(put(1), ErrorKind::Unavailable, missing);
@@ -45,10 +45,10 @@ fn objects_of_whole_parts_arrive_and_a_failed_upload_leaves_no_file() {
     let (root, never) = (tempfile::tempdir().expect("a directory"), Cancel::never());
     let objects = open(root.path(), 0);
     let parts = || (0..5).map(|seed| content(seed, PART_BYTES));
-    objects.put("a/whole", &mut parts().map(Ok), &never).expect("a put");
+    objects.put("a/whole", 0, &mut parts().map(Ok), &never).expect("a put");
     assert!(objects.get("a/whole", &never).expect("it") == parts().collect::<Vec<_>>().concat());
     let mut failing = parts().map(Ok).chain([Err(Error::corrupt("no more"))]);
-    refused(objects.put("a/failed", &mut failing, &never), ErrorKind::Corrupt, "no more");
+    refused(objects.put("a/failed", 0, &mut failing, &never), ErrorKind::Corrupt, "no more");
     let is_clean = || FileDisk.list(&root.path().join("a")).expect("a folder") == ["whole"];
     let is_clean_soon = (0..500).any(|_| {
         std::thread::park_timeout(std::time::Duration::from_millis(10));

@@ -33,6 +33,11 @@ impl<'a> Request<'a> {
         self.pieces.len() as u64
     }
 
+    /// The position of its first piece.
+    pub(super) fn first(&self) -> usize {
+        self.pieces[0]
+    }
+
     pub(super) fn range(&self) -> ObjectRange<'a> {
         ObjectRange { name: &self.pack.object, bytes: self.bytes.clone() }
     }

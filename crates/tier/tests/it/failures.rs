@@ -76,9 +76,9 @@ fn a_request_is_tried_three_times_within_its_deadline() {
     node.store.set_faults(AWAY);
     let (read, requests) = node.counting(|| node.read(&pack, &[0]));
     refused(read, Unavailable, "the connection was refused");
-    assert_eq!(requests, 3);
+    assert_eq!(requests, 3 + 1, "one more asks for the marker");
     assert_eq!(node.counting(|| node.tiers.list(&Cancel::never()).is_ok()), (false, 3));
-    for (time_ms, attempts) in [(10, 1), (100, 2), (200, 3)] {
+    for (time_ms, attempts) in [(10, 1), (100, 2 + 1), (200, 3)] {
         let deadline = node.clock.now() + Duration::from_millis(time_ms);
         let cancel = Cancel::new(node.clock.clone(), Some(deadline));
         let fetcher = Fetcher::new(&node.tiers, Reach::Store, cancel);
@@ -105,17 +105,17 @@ fn after_a_second_of_failures_misses_fail_at_once_until_a_probe_succeeds() {
     node.read(&pack, &[0]).expect("a read");
     let attempt = |number| node.counting(|| node.read(&pack, &[number]).is_ok());
     node.store.set_faults(AWAY);
-    assert_eq!((attempt(1), node.tiers.figures().failure), ((false, 3), None));
+    assert_eq!((attempt(1), node.tiers.figures().failure), ((false, 4), None));
     node.clock.advance(SECOND);
-    assert_eq!([attempt(1), attempt(1), attempt(0)], [(false, 3), (false, 0), (true, 0)]);
+    assert_eq!([attempt(1), attempt(1), attempt(0)], [(false, 4), (false, 0), (true, 0)]);
     assert!(node.tiers.figures().failure.is_some_and(|reason| reason.contains("refused")));
     assert_eq!(node.read(&pack, &[1]).expect_err("it is away").retry_hint(), Some(SECOND));
     node.clock.advance(SECOND);
-    assert_eq!([attempt(1), attempt(1)], [(false, 3), (false, 0)], "one probe a second");
+    assert_eq!([attempt(1), attempt(1)], [(false, 1), (false, 0)], "one probe a second");
     node.store.set_faults(StoreFaults::default());
     assert_eq!(attempt(1), (false, 0));
     node.clock.advance(SECOND);
-    assert_eq!([attempt(1), attempt(2)], [(true, 1), (true, 1)]);
+    assert_eq!([attempt(1), attempt(2)], [(true, 2), (true, 1)], "the marker comes first");
     assert_eq!(node.tiers.figures().failure, None);
 }
 
@@ -124,7 +124,7 @@ fn wrong_keys_of_the_node_are_not_the_users_and_a_full_store_still_reads() {
     let (node, cancel) = (Node::new(), Cancel::never());
     let pack = node.pack(2, 1_000);
     let upload =
-        || node.tiers.upload("1-2-", &mut [Ok(Content::Dense(vec![1]))].into_iter(), &cancel);
+        || node.tiers.upload(("1-2-", 0), &mut [Ok(Content::Dense(vec![1]))].into_iter(), &cancel);
     node.store.set_faults(StoreFaults { denies: true, ..StoreFaults::default() });
     let (read, requests) = node.counting(|| node.read(&pack, &[0]));
     refused(read, Unavailable, "403");

@@ -72,7 +72,8 @@ impl Node {
     ) -> (Arc<Pack>, StoredPack) {
         let mut contents = (0..pieces).map(|number| Ok(Content::Dense(content(number, bytes))));
         let prefix = name_prefix(GroupId(1), SegmentId(segment));
-        let made = self.tiers.upload(&prefix, &mut contents, &Cancel::never()).expect("an upload");
+        let made =
+            self.tiers.upload((&prefix, 0), &mut contents, &Cancel::never()).expect("an upload");
         let one = |piece: u32| piece..piece + 1;
         let list = |at| ListPieces { codes: one(at), values: vec![one(pieces / 2 + at)] };
         let lists = (0..pieces / 2).map(list).collect();

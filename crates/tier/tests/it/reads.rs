@@ -181,7 +181,7 @@ fn values_and_heads_are_packed_and_come_back_whole() {
     let text = b"far and near ".repeat(1_000);
     let mut contents =
         [Content::Packable(text.clone()), Content::Dense(text.clone())].map(Ok).into_iter();
-    let made = node.tiers.upload("1-1-", &mut contents, &cancel).expect("an upload");
+    let made = node.tiers.upload(("1-1-", 0), &mut contents, &cancel).expect("an upload");
     let pack = Pack::new(&made.stored.name, made.id, made.ends, Vec::new());
     assert!(pack.bytes_of(0..1) < 1_000 && pack.bytes_of(1..2) == 13_000 + TRAILER_BYTES);
     let (pieces, mut found) = ([0, 1].map(|number| Piece { pack: &pack, number }), Vec::new());

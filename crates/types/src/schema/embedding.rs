@@ -21,6 +21,9 @@ pub struct Embedding {
     /// Put before the text of a row.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub row_prefix: String,
+    /// The model's vector of a fixed text, in a short form. Empty until rows are first embedded.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub fingerprint: String,
 }
 
 impl Embedding {
@@ -33,7 +36,7 @@ impl Embedding {
 
 impl fmt::Display for Embedding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { model, from, own_name, query_prefix, row_prefix } = self;
+        let Self { model, from, own_name, query_prefix, row_prefix, fingerprint: _ } = self;
         write!(f, "`{from}` by {model} ({own_name})")?;
         for (name, prefix) in [("query_prefix", query_prefix), ("row_prefix", row_prefix)] {
             if !prefix.is_empty() {
@@ -70,6 +73,16 @@ impl Schema {
         })
     }
 
+    /// The same schema, in which a column that has a model and no fingerprint has this one.
+    #[must_use]
+    pub fn with_fingerprint(mut self, column: ColumnId, fingerprint: &str) -> Self {
+        let own = self.columns.iter_mut().filter(|of| of.id == column);
+        for embed in own.filter_map(|of| of.embed.as_mut()).filter(|of| of.fingerprint.is_empty()) {
+            fingerprint.clone_into(&mut embed.fingerprint);
+        }
+        self
+    }
+
     /// Refuses an update of these columns that sets a text, and not its vector.
     ///
     /// # Errors
@@ -92,7 +105,7 @@ impl Schema {
     }
 
     fn check_embedding(&self, column: &Column, embed: &Embedding) -> Result<()> {
-        let Embedding { model, from, own_name, query_prefix, row_prefix } = embed;
+        let Embedding { model, from, own_name, query_prefix, row_prefix, fingerprint } = embed;
         let wrong = |reason: String| {
             Err(Error::invalid(format!("`embed` of column `{}` {reason}", column.name)))
         };
@@ -116,8 +129,12 @@ impl Schema {
             ));
         }
         let max = MODEL_TEXT_BYTES_MAX;
-        let given =
-            [("own_name", own_name), ("query_prefix", query_prefix), ("row_prefix", row_prefix)];
+        let given = [
+            ("own_name", own_name),
+            ("query_prefix", query_prefix),
+            ("row_prefix", row_prefix),
+            ("fingerprint", fingerprint),
+        ];
         match given.into_iter().find(|(_, text)| text.len() > max) {
             Some((name, text)) => {
                 wrong(format!("has {} bytes in {name}, the limit is {max}", text.len()))

@@ -47,7 +47,7 @@ fn a_file_of_texts_is_imported_searched_and_given_a_second_model() {
     let mut calls = 0;
     mock.reply(move |_| {
         calls += 1;
-        if calls <= 4 { Reply::Right } else { Reply::raw("400 Bad Request", "no") }
+        if calls <= 3 { Reply::Right } else { Reply::raw("400 Bad Request", "no") }
     });
     let stopped = server.command(&Vec::from_iter(embed.split(' '))).output().expect("it starts");
     let error = String::from_utf8_lossy(&stopped.stderr);

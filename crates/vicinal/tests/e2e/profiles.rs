@@ -155,7 +155,7 @@ fn mistakes_are_refused_before_the_wait() {
     let folder = tempfile::tempdir().unwrap();
     let server =
         start_with(folder.path(), &[("TMPDIR", folder.path().join("none").to_str().unwrap())]);
-    for query in ["seconds=abc", "seconds=0", "seconds=-1", "seconds=601", "second=1"] {
+    for query in ["seconds=abc", "seconds=0", "seconds=-1", "seconds=601", "gc=1&seconds="] {
         get(&server, &format!("/debug/cpu?{query}"), LOCALHOST, 400);
     }
     for (line, expected) in [

@@ -61,7 +61,9 @@ impl State {
             NeededLevel { level: of_rows, feature: "the writes that collections may have had" };
         if of_rows == NeededLevel::LONG_TEXTS.level {
             rows = NeededLevel::LONG_TEXTS;
-        } else if NeededLevel::OF_FILTERS.iter().any(|need| need.level == of_rows) {
+        } else if of_rows == NeededLevel::VERSIONS.level {
+            rows.feature = "writes with versions or updates of far rows since the last flush";
+        } else if NeededLevel::OF_LOG.iter().any(|need| need.level == of_rows) {
             rows.feature = "the filters of writes since the last flush";
         }
         let declared = self.collections.values().map(|entry| needs::of_declaration(&entry.spec));

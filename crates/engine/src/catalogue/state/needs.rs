@@ -52,6 +52,7 @@ pub(super) const NOTES: NeededLevel =
 const DATABASES: NeededLevel =
     NeededLevel { level: 13, feature: "commands that create or drop a database" };
 const RENAMING: NeededLevel = NeededLevel { level: 13, feature: "new names for collections" };
+const FINGERPRINTS: NeededLevel = NeededLevel { level: 15, feature: "fingerprints of models" };
 pub(super) const LEVELS: NeededLevel = NeededLevel { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
@@ -87,6 +88,7 @@ impl CatalogueCommand {
             Self::Access { version: _, edits } if writes_note(edits) => NOTES,
             Self::Access { version: _, edits: _ } => ACCESS,
             Self::ChangeText { database: _, collection: _, change: _ } => POSTINGS,
+            Self::Fingerprint { collection: _, column: _, text: _ } => FINGERPRINTS,
             Self::HoldLevel { level: _, of_rows: _ } => LEVELS,
             Self::OwnStore { previous: _, owner: _ } => STORE,
             Self::Notes(notes) => notes.along().map_or(FIRST, Self::need).max(NOTES),

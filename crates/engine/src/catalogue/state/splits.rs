@@ -127,7 +127,7 @@ impl State {
         Ok(CatalogueOutcome::Altered)
     }
 
-    fn entry_mut(&mut self, id: CollectionId) -> &mut Entry {
+    pub(super) fn entry_mut(&mut self, id: CollectionId) -> &mut Entry {
         Arc::make_mut(&mut self.collections.get_mut(&id).expect("it was just found").0)
     }
 }

@@ -1,13 +1,15 @@
 //! A store that is away, hangs, is full or is damaged.
 
-use super::twins::{ROWS, Twins, assert_same_rows, exact, filter, query, renumber, rows, tiers_of};
+use super::twins::{
+    ROWS, Twins, assert_same_rows, exact, filter, query, renumber, rows, spec, tiers_of,
+};
 use crate::blocking::Blocking;
 use crate::cluster::rig::until;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use vicinal_engine::{Get, Scroll, Search, Write};
-use vicinal_storage::{SimPieceCache, StoreFaults};
-use vicinal_types::{Cancel, Clock as _, ErrorKind, Ids, Metric, SystemClock};
+use vicinal_storage::{SimDisk, SimObjects, SimPieceCache, StoreFaults};
+use vicinal_types::{Cancel, Clock as _, ErrorKind, Ids, Metric, SystemClock, Tier};
 
 const AWAY: StoreFaults =
     StoreFaults { one_in: 0, is_away: true, hangs: false, is_full: false, denies: false };
@@ -154,8 +156,32 @@ fn while_the_store_hangs_near_searches_and_hits_of_l2_get_through() {
 }
 
 #[test]
+fn a_log_is_replayed_without_the_store() {
+    let twins = Twins::with(Metric::L2, 500);
+    twins.write(&renumber("number < 5", 9));
+    twins.store.set_faults(AWAY);
+    let twins = twins.cold();
+    assert_eq!(twins.engine.count("", "far").ok(), twins.engine.count("", "near").ok());
+    twins.write(&Write::Insert(rows(500..510)));
+    twins.store.set_faults(StoreFaults::default());
+    assert_same_rows(&twins.restart(|_| ()).engine);
+}
+
+#[test]
+fn a_store_that_ignores_conditions_gets_no_pack() {
+    let store = SimObjects::new(1);
+    store.ignore_conditions();
+    let twins = Twins { store, disk: SimDisk::new(2), ..Twins::with(Metric::L2, 1) }.cold();
+    let error = twins.engine.create_collection("", spec("far", Metric::L2, Tier::Far), None).unwrap_err();
+    assert!(error.to_string().contains("conditional"), "{error}");
+    assert!(twins.store.edit(|all| all.keys().all(|name| !name.ends_with(".pack"))));
+}
+
+/// Below level 15, an update in the log lacks the far values that it keeps.
+#[test]
 fn a_replay_that_waits_for_the_store_delays_only_its_collection() {
     let twins = Twins::with(Metric::L2, 500);
+    twins.engine.hold_level(14).unwrap();
     twins.write(&renumber("number < 5", 9));
     twins.write(&Write::Insert(rows(500..510)));
     twins.store.set_faults(StoreFaults { hangs: true, ..StoreFaults::default() });

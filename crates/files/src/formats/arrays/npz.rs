@@ -12,6 +12,8 @@ use std::io::{self, Read};
 use vicinal_types::limits::COLUMNS_MAX;
 use zip::{CompressionMethod, ZipArchive};
 
+const SCIPY: &str = "it is a sparse matrix of SciPy; write its rows as JSON Lines: `for row in load_npz(path).tocsr(): print(json.dumps({'vector': {'indices': row.indices.tolist(), 'values': row.data.tolist()}}))`, and import these with --sparse vector";
+
 /// A member of the archive. The library unpacks only one at a time, but a row needs all of them.
 struct Member {
     bytes: CrcReader<Stream>,
@@ -25,6 +27,12 @@ pub(in crate::formats) fn open(
     side: Side,
 ) -> Result<ArrayTable> {
     let mut archive = ZipArchive::new(file).map_err(FileError::damaged)?;
+    let has = |name: &str| archive.index_for_name(&format!("{name}.npy")).is_some();
+    if ["format", "shape", "data"].into_iter().all(has)
+        && ["indptr", "row", "coords", "offsets"].into_iter().any(has)
+    {
+        return Err(FileError::new(SCIPY));
+    }
     let (mut arrays, mut notes) = (Vec::new(), Vec::new());
     for at in 0..archive.len() {
         let entry = archive.by_index_raw(at).map_err(FileError::damaged)?;

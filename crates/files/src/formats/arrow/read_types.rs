@@ -6,6 +6,7 @@
 
 use arrow_schema::{DataType, Field, FieldRef, Schema, TimeUnit};
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
+use parquet::arrow::parquet_to_arrow_schema;
 use parquet::basic::Type as PhysicalType;
 use parquet::errors::Result;
 use parquet::file::reader::ChunkReader;
@@ -26,6 +27,18 @@ pub(super) fn metadata<R: ChunkReader>(input: &R) -> Result<ArrowReaderMetadata>
     let fields = metadata.schema().fields().iter().map(|field| as_read(field, &mut leaves));
     let schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
     ArrowReaderMetadata::try_new(Arc::clone(metadata.metadata()), options.with_schema(schema))
+}
+
+/// The types to read, with what Arrow's writer has noted for each column.
+pub(super) fn with_extensions(metadata: &ArrowReaderMetadata) -> Schema {
+    let pairs = metadata.metadata().file_metadata().key_value_metadata();
+    // The rows can be read without these notes, so a writer that garbles them is no reason to stop.
+    let written = parquet_to_arrow_schema(metadata.parquet_schema(), pairs).ok();
+    let fields = metadata.schema().fields().iter().map(|field| {
+        let noted = written.as_ref().and_then(|schema| schema.field_with_name(field.name()).ok());
+        Field::clone(field).with_metadata(noted.unwrap_or(field).metadata().clone())
+    });
+    Schema::new(fields.collect::<Vec<_>>())
 }
 
 /// The field with the types to read. `leaves` yields the physical types of its leaves, then those

@@ -1,6 +1,7 @@
 //! Finds out separator, quotes, header and decimal mark from the first records.
 
 use super::heading::{Heading, has_row_names, may_be_row};
+use super::quotes;
 use super::record::{NO_QUOTE, Syntax};
 use super::sample::{Sample, is_number, samples, usual_width};
 use crate::error::{FileError, Result, shown};
@@ -48,7 +49,10 @@ impl Dialect {
             && head.window().len() < ROW_BYTES_MAX / 2
             && head.fill()?
         {}
-        let syntax = syntax(head, start, options, side);
+        let mut syntax = syntax(head, start, options, side);
+        let may_be_text = options.quote.is_none() && syntax.separator == b'\t';
+        let notes =
+            Vec::from_iter(may_be_text.then(|| unquote(head, start, &mut syntax)).flatten());
         let samples = samples(head, start, syntax);
         let width = usual_width(&samples);
         let Heading { titles, header } = Heading::find(&samples, width, options);
@@ -60,9 +64,9 @@ impl Dialect {
             fields_min: width,
             header_line: String::new(),
             data_offset: samples.get(titles).map_or(start, |sample| sample.offset),
-            notes: Vec::new(),
+            notes,
             has_doubtful_header: false,
-            has_doubtful_quotes: options.quote.is_none() && syntax.separator == b'\t',
+            has_doubtful_quotes: may_be_text && syntax.quote != NO_QUOTE,
         };
         if titles > 0 {
             let title = shown(String::from_utf8_lossy(samples[0].bytes).trim());
@@ -125,6 +129,20 @@ impl Dialect {
         }
         Ok(())
     }
+}
+
+/// Makes quotes text if a record shows that they are, and each line is then a row. Returns the note.
+fn unquote(head: &Text, start: usize, syntax: &mut Syntax) -> Option<String> {
+    let plain = Syntax { quote: NO_QUOTE, escape: NO_QUOTE, ..*syntax };
+    let (records, lines) = (samples(head, start, *syntax), samples(head, start, plain));
+    let width = usual_width(&lines);
+    let proof = records.iter().find(|it| quotes::are_text(&it.record, it.bytes, *syntax, width))?;
+    let rows = lines.iter().skip_while(|line| line.is_title(width));
+    rows.clone().all(|line| line.record.spans.len() == width).then(|| {
+        *syntax = plain;
+        let line = shown(String::from_utf8_lossy(proof.bytes).lines().next().unwrap_or_default());
+        format!("quotes are taken as text, because of the line {line}; with --quote double they enclose fields")
+    })
 }
 
 /// The offset behind some lines.

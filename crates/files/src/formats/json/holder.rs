@@ -14,6 +14,10 @@ const ROW_LISTS: [&str; 6] = ["rows", "points", "hits", "objects", "data", "resu
 /// Keys by which the answer of a service differs from a row, though both have an `id`.
 const ANSWER_KEYS: [&str; 5] = ["texts", "usage", "object", "meta", "response_type"];
 
+/// Keys whose strings belong to one row, even if they are a single word.
+const TEXT_KEYS: [&str; 8] =
+    ["text", "content", "contents", "title", "passage", "docid", "doc_id", "uuid"];
+
 /// The keys and values of an object. The last value may be cut off.
 pub(super) type Pairs<'a> = [(String, &'a str)];
 
@@ -37,15 +41,28 @@ pub(super) fn is_vectors(value: &str) -> bool {
 /// The holder within a document, and the keys that lead to it. `next` is the following document.
 pub(super) fn find(top: &Pairs<'_>, next: Option<&str>) -> Option<(Holder, Vec<String>)> {
     let is_row = may_be_row(top);
-    if is_row && next.is_some() {
+    if next.is_some() && is_line(top) {
         return None;
     }
     let search = Search { has_id: has_id(top), items_min: if is_row { 2 } else { 1 } };
     search.within(("", top), next, 0)
 }
 
+/// Whether a document is a row if others follow it: by its id, or by a text of its own beside a
+/// list of vectors.
+pub(super) fn is_line(top: &Pairs<'_>) -> bool {
+    let is_text = |(key, value): &(String, &str)| {
+        value.starts_with('"') && (value.contains(' ') || TEXT_KEYS.contains(&&*key.to_lowercase()))
+    };
+    let is_of_page = |key: &str| key == "ids" || ANSWER_KEYS.contains(&key);
+    may_be_row(top)
+        || top.iter().any(is_text)
+            && top.iter().any(|(key, value)| suggests_vectors(key) && is_vectors(value))
+            && top.iter().all(|(key, _)| !is_of_page(key))
+}
+
 /// Whether a document has an id, and is not the answer of a service.
-pub(super) fn may_be_row(top: &Pairs<'_>) -> bool {
+fn may_be_row(top: &Pairs<'_>) -> bool {
     has_id(top) && top.iter().all(|(key, _)| !ANSWER_KEYS.contains(&&**key))
 }
 
@@ -151,9 +168,15 @@ fn is_keyed(name: &str, object: &Pairs<'_>, next: Option<&str>) -> bool {
     let mut values: Vec<_> = object.iter().map(|it| it.1).filter(|it| *it != "null").collect();
     // The last one may be cut off.
     values.truncate(values.len() - usize::from(values.len() > 4));
-    let len = |value: &str| value.bytes().filter(|byte| *byte == b',').count();
+    // Rows may have several vectors. They are then compared by their first.
+    let len = |value: &str| {
+        value.bytes().take_while(|byte| *byte != b']').filter(|byte| *byte == b',').count()
+    };
+    let has_pages = object.iter().any(|(key, _)| ROW_LISTS.contains(&&**key));
     let is_list = |value: &&&str| {
-        is_vector(value) || is_vectors(value) && items(value, 0..value.len()).nth(1).is_none()
+        is_vector(value)
+            || is_vectors(value)
+                && (!has_pages && object.len() > 1 || items(value, 0..value.len()).nth(1).is_none())
     };
     let first_len = values.iter().find(is_list).map(|value| len(value));
     let vectors = values.iter().filter(is_list).filter(|value| Some(len(value)) == first_len);

@@ -3,14 +3,11 @@
 use super::syntax::{self, Member, holds_vector, is_numbers, items, members};
 use crate::error::shown;
 use crate::formats::table::{Field, Header};
-use crate::names::{ID, VECTOR, suggests_vectors};
+use crate::names::{ENVELOPES, ID, VECTOR, suggests_vectors};
 use crate::options::{ReadOptions, Side};
 use crate::values::vector::is_by_position;
 use std::collections::HashMap;
 use std::ops::Range;
-
-/// Objects that hold the columns of a row in Qdrant, Elasticsearch, Weaviate and Milvus.
-const ENVELOPES: [&str; 6] = ["payload", "_source", "properties", "_additional", "entity", "$meta"];
 
 /// Rows without a vector after which none is looked for inside objects any more.
 const SEARCHED_ROWS_MAX: usize = 1_000;

@@ -123,6 +123,9 @@ impl Shape {
         if has("columns") && has("data") && !has(ID) && next.is_none() {
             return Err(no_objects());
         }
+        if top.iter().any(|(key, value)| key == "type" && *value == "\"FeatureCollection\"") {
+            return Ok(of_rows(vec!["features".to_owned()], &top));
+        }
         // A list of pairs would pass for a column of vectors.
         if next.is_some() && options.sparse.iter().any(|name| has(name)) {
             return Ok(of_objects(head, first).into());
@@ -148,10 +151,10 @@ impl Shape {
     }
 }
 
-/// Whether the first document has an id, and others follow.
+/// Whether the first document is a row, and others follow.
 fn are_rows(text: Open<'_>) -> Result<bool> {
     let outline = Cursor::of_members(text()?, Vec::new()).outline()?;
-    Ok(holder::may_be_row(&starts(&outline)) && Cursor::of_items(text()?, None).has_second()?)
+    Ok(holder::is_line(&starts(&outline)) && Cursor::of_items(text()?, None).has_second()?)
 }
 
 fn is_whole(value: &str) -> bool {

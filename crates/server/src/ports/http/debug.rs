@@ -71,14 +71,14 @@ fn serving(life: &Life) -> Option<Arc<Service>> {
     }
 }
 
-/// The seconds that a query asks for; 0 if it leaves them to the server.
+/// The seconds that a query asks for; 0 if it leaves them to the server. Collectors add other
+/// parameters, such as `gc`.
 fn seconds(query: &str) -> Result<u32> {
-    if query.is_empty() {
+    let Some(seconds) = query.split('&').find_map(|pair| pair.strip_prefix("seconds=")) else {
         return Ok(0);
-    }
-    let seconds = query.strip_prefix("seconds=").and_then(|seconds| seconds.parse().ok());
-    seconds.filter(|seconds| *seconds > 0).ok_or_else(|| {
-        Error::invalid("the only parameter is `seconds`, a whole number from 1 on: ?seconds=30")
+    };
+    seconds.parse().ok().filter(|seconds| *seconds > 0).ok_or_else(|| {
+        Error::invalid("the parameter `seconds` is a whole number from 1 on: ?seconds=30")
     })
 }
 

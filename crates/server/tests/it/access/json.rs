@@ -225,6 +225,47 @@ async fn a_cookie_ends_with_its_time_or_its_credential() {
 }
 
 #[tokio::test]
+async fn a_copy_of_a_cookie_neither_outlives_its_session_nor_takes_its_account() {
+    let it = Guarded::start(Arc::new(SystemClock), |_| ()).await;
+    let (name, password) = ("ada".into(), Some("long password".into()));
+    it.admin
+        .create_user(v1::CreateUserRequest { name, password, ..Default::default() })
+        .await
+        .unwrap();
+    let (web, basic) = (it.server.web(), format!("Basic {}", STANDARD.encode("ada:long password")));
+    let sign_in = async || {
+        let answer = web.with("authorization", &basic).send("POST /v1/session", "").await;
+        web.with("cookie", answer.header("set-cookie").unwrap().split_once("; ").unwrap().0)
+    };
+    let (copy, other) = (sign_in().await, sign_in().await);
+    assert!(copy.send("DELETE /v1/session", "").await.status < 300);
+    assert_eq!(copy.send("GET /v1/session", "").await.status, 401);
+
+    let change = async |old: &str| {
+        let body = json!({ "password": "other password", "oldPassword": old }).to_string();
+        other.send("POST /vicinal.v1.Access/ChangePassword", body).await
+    };
+    change("").await.fails(403, "old_password");
+    change("wrong password").await.fails(403, "the old password is wrong");
+    change("long password").await.ok();
+}
+
+#[tokio::test]
+async fn a_proxy_on_the_same_machine_does_not_open_the_metrics() {
+    for is_open in [true, false] {
+        let it = Guarded::start(Arc::new(SystemClock), |config| {
+            config.metrics.open_on_loopback = is_open
+        })
+        .await;
+        let status = async |web: Web| web.send("GET /metrics", "").await.status;
+        assert_eq!(status(it.server.web()).await, if is_open { 200 } else { 401 });
+        for header in ["x-forwarded-for", "forwarded", "via", "x-real-ip"] {
+            assert_eq!(status(it.server.web().with(header, "192.0.2.1")).await, 401, "{header}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_port_with_tls_serves_json_only_over_it() {
     let authority = Authority::new("ours");
     let server =

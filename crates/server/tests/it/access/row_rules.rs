@@ -307,7 +307,7 @@ async fn a_tenant_learns_nothing_of_the_words_of_others() {
 async fn tenants_do_not_share_request_ids() {
     let (it, keys) = tenants().await;
     it.grant("tenant", ruled("id >= 0")).await;
-    for (tenant, id, left) in [(0, 0, 9), (1, 1, 8), (1, 2, 8)] {
+    for (tenant, id, left) in [(0, 0, 9), (1, 1, 8), (1, 1, 8)] {
         let mut request = tonic::Request::new(wire::DeleteRequest {
             collection: "docs".into(),
             ids: crate::serving::ids([id]),
@@ -316,7 +316,7 @@ async fn tenants_do_not_share_request_ids() {
         });
         let header = format!("Bearer {}", keys[tenant]).parse().unwrap();
         request.metadata_mut().insert("authorization", header);
-        it.server.rows().delete(request).await.unwrap();
+        assert_eq!(it.server.rows().delete(request).await.unwrap().into_inner().deleted, 1);
         assert_eq!(it.admin.collection("docs").count().await.unwrap(), left);
     }
 }

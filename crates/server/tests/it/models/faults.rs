@@ -86,14 +86,17 @@ async fn failures_are_tried_again_and_a_pause_is_kept_by_all() {
     let refusal = web.ask("docs/insert", rows(1, ["b"])).await;
     refusal.fails(429, "429");
     assert_eq!(refusal.header("retry-after"), Some("61"), "a minute, rounded up");
-    web.ask("docs/search", json!({ "about": "b" })).await.fails(429, "has asked for a pause");
+    web.ask("docs/insert", rows(2, ["c"])).await.fails(429, "has asked for a pause");
     assert_eq!(mock.take().len(), 1);
+    mock.reply(|_| Reply::Right);
+    web.ok("docs/search", json!({ "about": "b" })).await;
 }
 
 /// The server has one thread for requests, and one for searches.
 #[tokio::test]
 async fn a_model_that_hangs_holds_no_thread_and_no_other_request() {
-    let Rig { web, mock, server: _server } = Rig::start_with(|model| model.max_calls = 2).await;
+    let Rig { web, mock, server: _server } =
+        Rig::start_with(|model| (model.max_calls, model.max_query_calls) = (2, 2)).await;
     web.ok("docs/insert", rows(0, ["a"])).await;
     mock.take();
     mock.reply(|seen| if seen.texts() == ["quick"] { Reply::Right } else { Reply::Held });
@@ -104,8 +107,11 @@ async fn a_model_that_hangs_holds_no_thread_and_no_other_request() {
     let mut waiting = Vec::from_iter((1..9).map(|id| ask("docs/insert", rows(id, ["slow"]))));
     eventually("two calls hang", async || mock.count() == 2).await;
     web.ok("docs/search", json!({ "about": "quick" })).await;
-    waiting.extend((0..8).map(|at| ask("docs/search", json!({ "about": format!("slow {at}") }))));
-    eventually("two more hang", async || mock.count() == 5).await;
+    // Searches that come together would share a call.
+    for at in 0..8 {
+        waiting.push(ask("docs/search", json!({ "about": format!("slow {at}") })));
+        eventually("two more hang", async || mock.count() == 4 + at.min(1)).await;
+    }
     web.ok("docs/search", json!({ "vector": [1, 1, 1, 1], "exact": true })).await;
     web.ok("docs/search", json!({ "about": "quick" })).await;
     web.ok("docs/insert", json!({ "rows": [{ "id": 20, "body": "own", "v": vector("own") }] }))

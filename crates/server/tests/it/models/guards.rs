@@ -123,6 +123,7 @@ async fn an_endpoint_with_tls_must_have_a_certificate_of_the_authority() {
             }
         }
     });
+    mock.settle();
     for (trusted, status, calls) in [(&other, 503, 0), (&own, 200, 1)] {
         let ca_file = folder.path().join("ca.pem");
         replace_file(&FileDisk, &ca_file, trusted.cert.pem().as_bytes()).unwrap();

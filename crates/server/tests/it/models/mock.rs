@@ -6,6 +6,10 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
+/// What a server embeds to know its model. Stored fingerprints depend on it, so it never changes.
+pub(crate) const FIXED_TEXT: &str =
+    "Seven herons wait by the river while the night train leaves for Lisbon.";
+
 /// A running endpoint. It ends with the process.
 #[derive(Clone)]
 pub(crate) struct Mock {
@@ -18,6 +22,9 @@ struct State {
     reply: Box<dyn FnMut(&Seen) -> Reply + Send>,
     /// Counts the calls of `release`.
     releases: usize,
+    /// The last good reply to the fixed text. It is repeated, unseen, once other texts have come.
+    identity: Option<Reply>,
+    has_had_texts: bool,
 }
 
 /// A request.
@@ -53,7 +60,13 @@ pub(crate) fn vector(text: &str) -> Value {
 impl Mock {
     pub(crate) fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let state = State { seen: Vec::new(), reply: Box::new(|_| Reply::Right), releases: 0 };
+        let state = State {
+            seen: Vec::new(),
+            reply: Box::new(|_| Reply::Right),
+            releases: 0,
+            identity: None,
+            has_had_texts: false,
+        };
         let address = listener.local_addr().expect("an address");
         let mock = Self { address, shared: Arc::new((Mutex::new(state), Condvar::new())) };
         let serving = mock.clone();
@@ -73,6 +86,18 @@ impl Mock {
 
     pub(crate) fn reply(&self, reply: impl FnMut(&Seen) -> Reply + Send + 'static) {
         self.state().reply = Box::new(reply);
+    }
+
+    /// Answers the fixed text rightly from now on, unseen.
+    pub(crate) fn settle(&self) {
+        let mut state = self.state();
+        (state.identity, state.has_had_texts) = (Some(Reply::Right), true);
+    }
+
+    /// Lets the next replies decide about the fixed text too, as if another model had started.
+    pub(crate) fn restart(&self) {
+        let mut state = self.state();
+        (state.identity, state.has_had_texts) = (None, false);
     }
 
     /// Answers the requests that are held.
@@ -109,8 +134,7 @@ impl Mock {
         reader.read_exact(&mut body)?;
         let seen = Seen { head, body: serde_json::from_slice(&body).unwrap_or_default() };
         let mut state = self.state();
-        state.seen.push(seen.clone());
-        let (reply, releases) = ((state.reply)(&seen), state.releases);
+        let (reply, releases) = (state.reply_to(&seen), state.releases);
         let is_held =
             |state: &mut State| matches!(reply, Reply::Held) && state.releases == releases;
         drop(self.shared.1.wait_while(state, is_held));
@@ -128,6 +152,23 @@ impl Mock {
         let head =
             format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {}", body.len());
         stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes())
+    }
+}
+
+impl State {
+    fn reply_to(&mut self, seen: &Seen) -> Reply {
+        let is_fixed = seen.texts() == [FIXED_TEXT];
+        self.has_had_texts |= !is_fixed;
+        if let Some(reply) = self.identity.clone().filter(|_| is_fixed && self.has_had_texts) {
+            return reply;
+        }
+        self.seen.push(seen.clone());
+        let reply = (self.reply)(seen);
+        let is_good = matches!(&reply, Reply::Raw(status, _) if status == "200 OK");
+        if is_fixed && (is_good || matches!(reply, Reply::Right)) {
+            self.identity = Some(reply.clone());
+        }
+        reply
     }
 }
 

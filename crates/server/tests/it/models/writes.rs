@@ -103,6 +103,7 @@ async fn calls_keep_to_the_settings_and_a_column_records_its_model() {
     assert_eq!(json!(calls), expected);
     web.ok("docs/search", json!({ "about": "a" })).await;
     let [seen] = &mock.take()[..] else { panic!("one call") };
+    mock.restart();
     let body = json!({ "model": "Mini", "input": ["q: a"], "dimensions": 4, "task": "query" });
     assert_eq!(seen.body, body);
     assert!(seen.head.starts_with("POST /v1/embeddings ") && !seen.head.contains("authorization"));

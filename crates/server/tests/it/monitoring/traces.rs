@@ -128,7 +128,11 @@ async fn a_failed_request_gets_a_trace_without_its_message_and_an_ordinary_one_g
     let spans = spans.lock().clone();
     let requests = spans.iter().filter(|(_, span)| span.parent_span_id.is_empty());
     let codes = requests.map(|(_, span)| span.status.clone().map(|of| of.message));
-    assert_eq!(Vec::from_iter(codes), [Some("INVALID_ARGUMENT".to_owned())]);
+    assert_eq!(
+        Vec::from_iter(codes),
+        [None],
+        "a caller's mistake is no error of the server's span"
+    );
     assert!(!format!("{spans:?}").contains("hush"));
 }
 

@@ -1,6 +1,6 @@
 //! `Rows.Embed`: gives stored rows the vectors that they lack, a page at a time.
 
-use super::{is_blank, object_of, waited};
+use super::{is_blank, is_null};
 use crate::convert;
 use crate::handlers::{Service, for_each, write_error};
 use crate::route::Name;
@@ -12,7 +12,7 @@ use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::value::Kind;
 use vicinal_engine::{CollectionHandle, IdRef, Selection, Update, Write};
 use vicinal_gate::{Call, Rpc};
-use vicinal_models::{Job, Refusals, Vector};
+use vicinal_models::{Refusals, Vector};
 use vicinal_types::{
     Column, ColumnId, ColumnType, Embedding, Error, Ids, Phase, Result, Schema, TenantKey,
     VectorInput, limits,
@@ -45,14 +45,13 @@ impl Service {
         let collection = self.router.find_written(call, &cancel, name).await?;
         let (column, embed) = column_to_fill(&collection.spec.schema, &request.column)?;
         let ColumnType::Vector(kind) = column.kind else { unreachable!("schemas check it") };
-        let model = self.models.of_column(embed, object_of(&collection))?;
         let page = self.page(call, &collection, (column, embed), &request).await?;
         let _room = self.models.reserve(page.texts.len() * kind.dim())?;
         let texts = Vec::from_iter(page.texts.iter().map(|(_, text)| text.as_str()));
-        let (prefix, time_left) = (&embed.row_prefix, cancel.cancel().time_left());
-        let job = Job { texts: &texts, prefix, dim: kind.dim(), time_left };
         let refusals = if request.skip_refused { Refusals::Skip } else { Refusals::Stop };
-        let made = waited(call, &cancel, model.rows(job, refusals)).await?;
+        let (made, receipt) = self
+            .embed_texts((call, &cancel), &collection, (column, embed), (&texts, refusals))
+            .await?;
         if let (Some((at, reason)), Refusals::Stop) = (made.refused.first(), refusals) {
             return Err(page.refusal(*at, reason));
         }
@@ -81,6 +80,7 @@ impl Service {
             answer.changed += outcome.left_out.len() as u64;
             answer.positions.extend(convert::positions_out(outcome.positions));
         }
+        receipt.settle();
         call.note_rows(answer.embedded);
         Ok(v1::EmbedResponse { next: page.next, ..answer })
     }
@@ -126,9 +126,9 @@ impl Service {
         if texts.len() != ids.len() {
             return Err(Error::unavailable("the collection changed while it was read; try again"));
         }
-        let is_null =
-            |row: u32| nulls.get(row as usize / 8).is_some_and(|of| of >> (row % 8) & 1 == 1);
-        let texts = (0..).zip(texts).filter(|(row, text)| !is_null(*row) && !is_blank(text));
+        let texts = (0_u32..)
+            .zip(texts)
+            .filter(|(row, text)| !is_null(&nulls, *row as usize) && !is_blank(text));
         Ok(Page { ids, keys, texts: texts.collect(), next })
     }
 }

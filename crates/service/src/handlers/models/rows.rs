@@ -1,16 +1,18 @@
 //! Gives the rows of a write the vectors that they lack.
 
-use super::{is_blank, object_of, waited};
+use super::stored::{Names, widened};
+use super::{is_blank, object_of};
 use crate::handlers::Service;
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};
-use half::{bf16, f16};
+use std::sync::Arc;
+use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Selection, Write};
 use vicinal_gate::{Call, CancelOnDrop};
-use vicinal_models::{Job, Refusals, Room};
+use vicinal_models::{Receipt, Refusals, Room};
 use vicinal_types::{
-    Bitmap, Column, ColumnId, ColumnType, ElementType, Embedding, Error, Result, ScalarValue,
-    VectorInput,
+    Bitmap, Column, ColumnId, ColumnType, Embedding, Error, Result, ScalarValue, VectorInput,
+    Version,
 };
 
 /// The columns of a write of rows, or of an update.
@@ -37,51 +39,102 @@ struct Gap<'a> {
     blank: Bitmap,
 }
 
+/// What embedding leaves to the write. Keep it until the write has ended.
+#[derive(Default)]
+pub(in crate::handlers) struct Made {
+    /// The memory of its vectors.
+    rooms: Vec<Room>,
+    receipts: Vec<Receipt>,
+    /// Set for an insert some of whose rows have got no vector, because their ids exist. With these
+    /// versions they are left out for certain.
+    pub(in crate::handlers) versions: Option<Arc<[Version]>>,
+}
+
+impl Made {
+    /// Says that the rows are written.
+    pub(in crate::handlers) fn settle(self) {
+        self.receipts.into_iter().for_each(Receipt::settle);
+    }
+}
+
 impl Service {
-    /// Embeds what a write lacks, after it has passed all checks that need no model. The memory for
-    /// the vectors is reserved until the result is dropped.
+    /// Embeds what a write lacks, after it has passed all checks that need no model. A row whose text
+    /// is stored already keeps its vector.
     pub(in crate::handlers) async fn embed_rows(
         &self,
-        call: &Call,
-        cancel: &CancelOnDrop,
-        collection: &CollectionHandle,
+        (call, cancel): (&Call, &CancelOnDrop),
+        (collection, key): (&CollectionHandle, Option<&v1::Value>),
         write: &mut Write,
-    ) -> Result<Vec<Room>> {
-        let (mut gaps, mut rooms) = (Vec::new(), Vec::new());
-        let Some(mut columns) = Columns::of(write) else { return Ok(rooms) };
-        for (column, embed) in collection.spec.schema.embeddings() {
-            let source = collection.spec.schema.column(&embed.from).expect("schemas check it");
-            let Some(gap) = columns.gap((column, embed), source)? else { continue };
-            let is_given = columns.vectors.iter().any(|(id, _)| *id == column.id);
-            let made = if is_given { gap.embedded.len() } else { columns.row_count };
-            rooms.push(self.models.reserve(made * gap.dim)?);
-            columns.make_room(&gap);
-            if !gap.embedded.is_empty() {
-                gaps.push((self.models.of_column(embed, object_of(collection))?, gap));
-            }
-        }
+    ) -> Result<Made> {
+        let mut made = Made::default();
+        let gaps = self.find_gaps(collection, write, &mut made)?;
         if gaps.is_empty() {
-            return Ok(rooms);
+            return Ok(made);
         }
         collection.check_write(write)?;
+        let names = Names::of(collection, write, key);
+        let may_leave_out =
+            matches!(write, Write::Insert(_)) && collection.check_versions().is_ok();
         let mut columns = Columns::of(write).expect("it had columns before");
-        for (model, gap) in gaps {
+        let (mut versions, mut is_left_out) = (vec![Version::NO_ROW; columns.row_count], false);
+        for mut gap in gaps {
+            let (of, elements) = ((gap.column, gap.embed), columns.floats(gap.column.id));
+            let stored =
+                self.stored_rows((call, cancel), collection, of, (&names, &gap.embedded)).await;
+            for row in std::mem::take(&mut gap.embedded) {
+                match stored.get(&row).map(|stored| stored.vector_of(gap.text(row), gap.dim)) {
+                    Some(Some(vector)) => {
+                        elements[row as usize * gap.dim..][..gap.dim].copy_from_slice(vector)
+                    }
+                    Some(None) if may_leave_out => {
+                        (versions[row as usize], is_left_out) = (Version::NEVER, true)
+                    }
+                    Some(None) | None => gap.embedded.push(row),
+                }
+            }
             let texts = Vec::from_iter(gap.embedded.iter().filter_map(|row| gap.text(*row)));
-            let (prefix, time_left) = (&gap.embed.row_prefix, cancel.cancel().time_left());
-            let job = Job { texts: &texts, prefix, dim: gap.dim, time_left };
-            let made = waited(call, cancel, model.rows(job, Refusals::Stop)).await?;
-            if let Some((at, reason)) = made.refused.first() {
+            if texts.is_empty() {
+                continue;
+            }
+            let (embedded, receipt) =
+                self.embed_texts((call, cancel), collection, of, (&texts, Refusals::Stop)).await?;
+            if let Some((at, reason)) = embedded.refused.first() {
                 let (row, from, bytes) = (gap.embedded[*at], &gap.embed.from, texts[*at].len());
                 return Err(Error::invalid(format!(
                     "nothing was written, since the {bytes} bytes of `{from}` in row {row} were refused: {reason}"
                 )));
             }
-            let elements = columns.floats(gap.column.id);
-            for (row, vector) in gap.embedded.iter().zip(made.vectors.iter().flatten()) {
+            for (row, vector) in gap.embedded.iter().zip(embedded.vectors.iter().flatten()) {
                 elements[*row as usize * gap.dim..][..gap.dim].copy_from_slice(vector);
             }
+            made.receipts.push(receipt);
         }
-        collection.check_same_models().map(|()| rooms)
+        made.versions = is_left_out.then(|| versions.into());
+        collection.check_same_models().map(|()| made)
+    }
+
+    /// Finds the rows that lack a vector, and gives each a placeholder.
+    fn find_gaps<'a>(
+        &self,
+        collection: &'a CollectionHandle,
+        write: &mut Write,
+        made: &mut Made,
+    ) -> Result<Vec<Gap<'a>>> {
+        let mut gaps = Vec::new();
+        let Some(mut columns) = Columns::of(write) else { return Ok(gaps) };
+        for (column, embed) in collection.spec.schema.embeddings() {
+            let source = collection.spec.schema.column(&embed.from).expect("schemas check it");
+            let Some(gap) = columns.gap((column, embed), source)? else { continue };
+            let is_given = columns.vectors.iter().any(|(id, _)| *id == column.id);
+            let count = if is_given { gap.embedded.len() } else { columns.row_count };
+            made.rooms.push(self.models.reserve(count * gap.dim)?);
+            columns.make_room(&gap);
+            if !gap.embedded.is_empty() {
+                self.models.of_column(embed, object_of(collection))?;
+                gaps.push(gap);
+            }
+        }
+        Ok(gaps)
     }
 }
 
@@ -175,18 +228,5 @@ impl Gap<'_> {
             None => self.default,
         };
         text.filter(|text| !is_blank(text))
-    }
-}
-
-/// Packed floats as `f32`, which changes no value.
-fn widened(element: ElementType, bytes: &[u8]) -> Vec<f32> {
-    let halves = || bytes.as_chunks().0.iter().copied();
-    match element {
-        ElementType::F32 => bytes.as_chunks().0.iter().copied().map(f32::from_le_bytes).collect(),
-        ElementType::F16 => halves().map(|half| f16::from_le_bytes(half).to_f32()).collect(),
-        ElementType::Bf16 => halves().map(|half| bf16::from_le_bytes(half).to_f32()).collect(),
-        ElementType::I8 | ElementType::U8 | ElementType::Binary => {
-            unreachable!("a column with a model has floats")
-        }
     }
 }

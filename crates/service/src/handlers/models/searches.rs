@@ -1,6 +1,7 @@
 //! Puts vectors in the place of the texts of a search. Other nodes get only the vectors.
 
-use super::{is_blank, object_of, waited};
+use super::partial::without_texts;
+use super::{circle_of, is_blank, object_of, waited};
 use crate::handlers::Service;
 use crate::local::Boxed;
 use crate::route::Name;
@@ -10,7 +11,7 @@ use vicinal_api::v1::query::Kind;
 use vicinal_engine::CollectionHandle;
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_models::{Job, Room, Vector};
-use vicinal_types::{ColumnType, Embedding, Error, Result, limits};
+use vicinal_types::{ColumnType, Embedding, Error, ErrorKind, Result, limits};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// How often a search begins anew because its name has got another model meanwhile.
@@ -28,6 +29,8 @@ struct Parts<'a> {
     options: Option<&'a v1::ReadOptions>,
     trees: &'a mut [v1::Query],
     cursor: Option<&'a mut Vec<u8>>,
+    /// Whether its answer can say that a stage is missing. Pages would not fit together then.
+    may_lack_stage: bool,
 }
 
 /// The column that a text is searched in.
@@ -47,6 +50,8 @@ struct Made {
     cursor_start: Vec<u8>,
     /// Kept until the search has ended.
     rooms: Vec<Room>,
+    /// A line for each stage that is left out, because its model has failed.
+    missing: Vec<String>,
 }
 
 impl Service {
@@ -65,6 +70,7 @@ impl Service {
             if !answer.next.is_empty() {
                 answer.next = [made.cursor_start, answer.next].concat();
             }
+            note_missing(made.missing, &mut answer.missing_rows, &mut answer.report);
             self.local.fits(answer)
         })
     }
@@ -78,7 +84,11 @@ impl Service {
             parts: batch_parts,
             by_vectors: |of, call, request| Box::pin(of.search_batch(call, request)),
         };
-        Box::pin(async move { Ok(self.by_texts(call, &way, request).await?.0) })
+        Box::pin(async move {
+            let (mut answer, made) = self.by_texts(call, &way, request).await?;
+            note_missing(made.missing, &mut answer.missing_rows, &mut answer.report);
+            Ok(answer)
+        })
     }
 
     pub(in crate::handlers) fn explain_by_texts<'a>(
@@ -113,8 +123,13 @@ impl Service {
                 found = self.targets(call, &mut parts);
             }
             let (collection, targets) = found?;
-            let made = self.embed_queries((call, &cancel), &collection, &targets, parts).await?;
+            let (made, failure) =
+                self.embed_or_prune((call, &cancel), &collection, &targets, parts).await?;
             let answer = (way.by_vectors)(self, call, sent).await;
+            // A formula may need the stage that is left out.
+            let answer = answer.map_err(|error| {
+                failure.filter(|_| error.kind() == ErrorKind::Invalid).unwrap_or(error)
+            });
             if self.targets(call, &mut (way.parts)(&mut request))?.1 == targets {
                 return Ok((answer?, made));
             }
@@ -122,6 +137,35 @@ impl Service {
         Err(Error::unavailable(format!(
             "the model of the search changed {BEGINNINGS_MAX} times while it ran; try again"
         )))
+    }
+
+    /// Embeds the texts. For a partial answer the model gets half of the time, and its stages are left
+    /// out if it fails. Its error is then returned too.
+    async fn embed_or_prune(
+        &self,
+        (call, cancel): (&Call, &CancelOnDrop),
+        collection: &CollectionHandle,
+        targets: &[Target],
+        mut parts: Parts<'_>,
+    ) -> Result<(Made, Option<Error>)> {
+        let is_partial = parts.may_lack_stage && parts.options.is_some_and(|of| of.partial_ok);
+        let rest = is_partial.then(|| without_texts(parts.trees)).flatten();
+        let embedding = self.embed_queries((call, cancel), collection, targets, &mut parts);
+        let Some((trees, names)) = rest else { return Ok((embedding.await?, None)) };
+        let late =
+            |_| Err(Error::unavailable("its model did not answer in half of the search's time"));
+        let error = match tokio::time::timeout(cancel.cancel().time_left() / 2, embedding)
+            .await
+            .unwrap_or_else(late)
+        {
+            Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Exhausted) => {
+                error
+            }
+            outcome => return Ok((outcome?, None)),
+        };
+        parts.trees.clone_from_slice(&trees);
+        let missing = names.iter().map(|name| format!("{name} is left out: {error}")).collect();
+        Ok((Made { missing, ..Made::default() }, Some(error)))
     }
 
     /// Checks the caller's right and the texts. Returns the target of each.
@@ -154,15 +198,15 @@ impl Service {
         (call, cancel): (&Call, &CancelOnDrop),
         collection: &CollectionHandle,
         targets: &[Target],
-        parts: Parts<'_>,
+        parts: &mut Parts<'_>,
     ) -> Result<Made> {
         let mut by_target = BTreeMap::<_, Vec<_>>::new();
         for (target, stage) in targets.iter().zip(stages_with_texts(parts.trees)) {
             by_target.entry(target).or_default().push(stage);
         }
-        let rule = collection.row_rule().map(|rule| rule.key()).unwrap_or_default();
-        let circle = format!("{} {rule}", collection.id);
-        let (mut made, mut cursor) = (Made::default(), parts.cursor.filter(|_| targets.len() == 1));
+        let circle = &circle_of(collection);
+        let (mut made, mut cursor) =
+            (Made::default(), parts.cursor.as_deref_mut().filter(|_| targets.len() == 1));
         for (target, stages) in by_target {
             let (_, embed) = collection.spec.schema.embedded_column(&target.column)?;
             let model = self.models.of_column(embed, object_of(collection))?;
@@ -174,8 +218,9 @@ impl Service {
                 Some(cursor) => (vec![take_vector(cursor, hash, target.dim)?], 1),
                 None => {
                     let (prefix, time_left) = (&embed.query_prefix, cancel.cancel().time_left());
-                    let job = Job { texts: &texts, prefix, dim: target.dim, time_left };
-                    let some = waited(call, cancel, model.queries(job, &circle)).await?;
+                    let (dim, fingerprint) = (target.dim, &embed.fingerprint);
+                    let job = Job { texts: &texts, prefix, dim, time_left, circle, fingerprint };
+                    let some = waited(call, cancel, model.queries(job)).await?;
                     if let Some((at, reason)) = some.refused.first() {
                         let bytes = texts[*at].len();
                         let what = format!("a text of {bytes} bytes was refused: {reason}");
@@ -214,6 +259,7 @@ fn search_parts(request: &mut v1::SearchRequest) -> Parts<'_> {
         name: Name { database: &request.database, name: &request.collection },
         options: request.options.as_ref(),
         trees: request.query.as_mut_slice(),
+        may_lack_stage: request.cursor.is_none(),
         cursor: request.cursor.as_mut(),
     }
 }
@@ -224,11 +270,21 @@ fn batch_parts(request: &mut v1::SearchBatchRequest) -> Parts<'_> {
         options: request.options.as_ref(),
         trees: &mut request.queries,
         cursor: None,
+        may_lack_stage: true,
     }
 }
 
 fn explained_parts(request: &mut v1::ExplainRequest) -> Parts<'_> {
-    search_parts(request.search.get_or_insert_default())
+    Parts { may_lack_stage: false, ..search_parts(request.search.get_or_insert_default()) }
+}
+
+fn note_missing(
+    lines: Vec<String>,
+    missing_rows: &mut Vec<String>,
+    report: &mut Option<v1::SearchReport>,
+) {
+    report.iter_mut().filter(|_| !lines.is_empty()).for_each(|report| report.recall = None);
+    missing_rows.extend(lines);
 }
 
 /// Whether this node is to embed something. For a forwarded search, the first node has done so.

@@ -41,6 +41,8 @@ pub(super) struct Moving {
     /// Why the leader's moves fail, by its last answer.
     leader_failure: Option<String>,
     unreadable: BTreeMap<SegmentId, Instant>,
+    /// The update whose flush the next far merge waits for.
+    awaited: Option<u64>,
     /// The name and the head of the pack that this replica has uploaded last.
     pub(super) uploaded: Option<(String, Bytes)>,
 }
@@ -141,6 +143,26 @@ impl Merges {
                 self.base.freeze();
             }
         }
+    }
+
+    /// Whether a far merge must wait for a flush, which is then asked for. A replay would otherwise
+    /// need the store for an update that carries no values. Later updates do not prolong the wait.
+    pub(super) fn awaits_updates(&self) -> bool {
+        let (last, durable) = {
+            let state = self.base.state.read();
+            (state.last_uncarried, state.durable)
+        };
+        let awaited = *self.queue.lock().moving.awaited.get_or_insert(last);
+        // The merge may be what makes room for the flush.
+        if awaited <= durable || self.files.flush_failure().is_some() {
+            self.queue.lock().moving.awaited = None;
+            return false;
+        }
+        self.base.freeze_if(|state| {
+            let mut frozen = state.memory.iter().filter_map(|of| of.frozen_at);
+            state.durable < awaited && frozen.all(|at| at.index < awaited)
+        });
+        true
     }
 
     fn next_move(&self) -> Option<Merge> {

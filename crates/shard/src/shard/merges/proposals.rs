@@ -72,7 +72,8 @@ impl Merges {
             self.base.freeze_if(|state| state.memory[0].frozen_at.is_none());
             return false;
         }
-        let waits = is_quiet && !is_rewrite && self.is_rewriting();
+        let waits = is_quiet && !is_rewrite && self.is_rewriting()
+            || self.goes_far(&merge.segments) && self.awaits_updates();
         if waits || std::mem::replace(&mut self.queue.lock().proposing.is_under_way, true) {
             return false;
         }

@@ -3,6 +3,7 @@
 use super::far_values::Lacking;
 use super::fence::Fence;
 use super::live_rows::{Applied, Existing, existing, passing};
+use super::requests::Digest;
 use super::state::State;
 use super::update::{apply_update, find};
 use crate::command::format::{self, Envelope, Kind, Part};
@@ -95,7 +96,7 @@ impl Shard {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
             }
-            let extended = NeededLevel::OF_FILTERS.iter().position(|of| of.level == envelope.level);
+            let extended = NeededLevel::OF_LOG.iter().position(|of| of.level == envelope.level);
             if let Some(at) = extended {
                 state.last_extended[at] = command.index;
             }
@@ -111,7 +112,7 @@ impl Shard {
                 let positions = vec![(self.group, command.index)];
                 Some(Ok(WriteOutcome { is_outdated: true, positions, ..WriteOutcome::default() }))
             } else {
-                let command_of = (position, &envelope, write);
+                let command_of = (position, (&envelope, format::digest_of(&command.data)), write);
                 self.apply_one(&mut state, command_of, &settings, &mut lacking).transpose()
             };
             let Some(outcome) = applied else { break };
@@ -210,13 +211,14 @@ impl Shard {
     fn apply_one(
         &self,
         state: &mut State,
-        (position, envelope, write): (LogPosition, &Envelope, Write),
+        (position, (envelope, digest), write): (LogPosition, (&Envelope, Digest), Write),
         settings: &Settings,
         lacking: &mut Lacking,
     ) -> Result<Option<WriteOutcome>, (ErrorKind, String)> {
         let (schema, index) = (&*settings.schema, position.index);
         let repeated = envelope.request.and_then(|request| state.requests.get(request, index));
         if let Some((first, mut outcome)) = repeated {
+            state.requests.check_digest(envelope.request, digest)?;
             outcome.positions = vec![(self.group, first)];
             outcome.first_slots =
                 state.splits.iter().find(|of| of.index > first).map(|of| of.slots);
@@ -245,6 +247,7 @@ impl Shard {
                 *lacking = Lacking::default();
                 lacking.add(state, &update, &targets.places);
                 let Some(far) = self.far_values(index, lacking) else { return Ok(None) };
+                let far = self.with_carried(far, (state, index), (&update, &targets.places));
                 apply_update(state, index, (&update, targets, &far), settings)?
             }
             Write::Fence(fence) => {
@@ -260,7 +263,7 @@ impl Shard {
         };
         if let Some(request) = envelope.request {
             state.requests.forget(state.durable);
-            state.requests.insert(index, request, &outcome);
+            state.requests.insert(index, (request, digest), &outcome);
         }
         outcome.positions = vec![(self.group, index)];
         Ok(Some(outcome))
@@ -352,6 +355,9 @@ fn apply_delete(state: &mut State, index: u64, ids: &Ids, guard: &Guard) -> Writ
     let mut outcome = WriteOutcome::default();
     let ids = RowNames::new(ids, guard.key.as_ref()).iter().map(Sought::from);
     for (ordinal, existing) in (0..).zip(existing(state, ids, guard)) {
+        if guard.versions.is_some() && existing == Existing::Refused {
+            outcome.left_out.push(ordinal);
+        }
         match existing {
             Existing::Passing(place) => {
                 state.remove(place, Version { index, ordinal });

@@ -1,5 +1,6 @@
-//! The far values that an update copies. Apply may not wait for them, since one thread applies the
-//! commands of all shards. So the shard stops before the update, and a job fetches them.
+//! The far values that an update copies. Mostly it carries them. Apply may not wait for others, since
+//! one thread applies the commands of all shards. So the shard stops before the update, and a job
+//! fetches them.
 
 use super::state::{LiveRow, State};
 use crate::command::Updated;
@@ -8,7 +9,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use vicinal_segment::{Brought, SegmentFile, Source, bring};
+use vicinal_segment::{Brought, Rows, SegmentFile, Source, bring};
 use vicinal_tier::{Caching, Fetcher};
 use vicinal_types::limits::UPDATED_BYTES_MAX;
 use vicinal_types::{ColumnId, Error, GroupId, Result, Version};
@@ -33,6 +34,9 @@ pub(super) struct Lacking {
 pub(super) struct FarValues {
     brought: Brought,
     places: HashMap<Version, usize>,
+    /// The copies that are made of carried values, and the place of each.
+    joined: Vec<Rows>,
+    joined_places: HashMap<Version, (usize, u32)>,
     /// Whether they were more than any update may copy. Only some are here then.
     pub(super) are_too_many: bool,
 }
@@ -65,7 +69,7 @@ impl Lacking {
         for place in places {
             let &LiveRow::Sealed(at, row) = place else { continue };
             let file = &state.sealed[at].view.file;
-            if file.rows.far_columns().any(is_copied) {
+            if file.rows.far_columns().any(is_copied) && !update.carried.has((&file.rows, row)) {
                 unwanted.extend(file.rows.far_columns().filter(|id| !is_copied(*id)));
                 self.rows.push((Arc::clone(file), row));
             }
@@ -89,7 +93,7 @@ impl Lacking {
         let brought = self.bring(FETCHED_BYTES_MAX, fetcher)?;
         let (are_too_many, places) =
             (brought.len() < self.rows.len(), self.versions().zip(0..brought.len()));
-        Ok(FarValues { places: places.collect(), brought, are_too_many })
+        Ok(FarValues { places: places.collect(), brought, are_too_many, ..FarValues::default() })
     }
 
     /// Fetches as many of the values as the caches would keep.
@@ -110,8 +114,20 @@ impl Lacking {
 impl FarValues {
     /// The row itself, or its copy if it has far values that are needed.
     pub(super) fn source<'a>(&'a self, (rows, row): Source<'a>) -> Source<'a> {
-        let at = rows.far.as_ref().and_then(|_| self.places.get(&rows.versions.get(row)));
-        at.and_then(|at| self.brought.copy(*at)).unwrap_or((rows, row))
+        let Some(version) = rows.far.as_ref().map(|_| rows.versions.get(row)) else {
+            return (rows, row);
+        };
+        let joined = self.joined_places.get(&version).map(|(at, row)| (&self.joined[*at], *row));
+        let brought = || self.brought.copy(*self.places.get(&version)?);
+        joined.or_else(brought).unwrap_or((rows, row))
+    }
+
+    /// The same with more copies.
+    pub(super) fn with_joined(self, joined: Vec<Rows>) -> Self {
+        let places = joined.iter().enumerate().flat_map(|(at, rows)| {
+            (0..rows.len()).map(move |row| (rows.versions.get(row), (at, row)))
+        });
+        Self { joined_places: places.collect(), joined, ..self }
     }
 }
 

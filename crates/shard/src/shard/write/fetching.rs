@@ -1,10 +1,10 @@
 //! Fetches far values for updates: before they are proposed, and when apply has stopped at one.
 
 use super::far_values::{FarValues, Lacking, RETRY_PAUSE};
-use super::state::State;
+use super::state::{LiveRow, State};
 use super::update::find;
 use crate::command::format::{self, is_update};
-use crate::command::{Updated, decode_update};
+use crate::command::{NeededLevel, Updated, carry, decode_update};
 use crate::shard::{Reply, Shard};
 use crate::transfers;
 use bytes::Bytes;
@@ -12,8 +12,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use vicinal_cluster::Committed;
-use vicinal_tier::{Fetcher, Reach};
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_segment::{bring, source};
+use vicinal_storage::Bug;
+use vicinal_tier::{Caching, Fetcher, Reach};
+use vicinal_types::limits::COMMAND_BYTES_MAX;
+use vicinal_types::{Cancel, ColumnId, Error, Result};
 
 /// An update is refused if its values take longer to come.
 const PREFETCH_MAX: Duration = Duration::from_secs(10);
@@ -28,28 +31,85 @@ impl Shard {
         self.fetching.is_waiting.load(Ordering::Acquire)
     }
 
-    /// Fetches the far values that an update would copy now, so that the caches have them when it
-    /// is applied. `then` hears how that ended, at once if the shard has no far segment.
-    pub(super) fn prefetch(self: &Arc<Self>, update: Bytes, then: Reply<()>) {
-        let background = self.base.background.upgrade().filter(|_| self.view().has_far());
-        let Some(background) = background else { return then(Ok(())) };
+    /// Why the shard waits at an update whose far values do not come, if it does.
+    pub fn stall(&self) -> Option<String> {
+        self.fetching.check(self.group).err().map(|error| error.to_string())
+    }
+
+    /// Fetches the far values that an update would copy now. `then` gets the update that carries them.
+    /// Below that feature level they only come into the caches. A near shard answers at once.
+    pub(super) fn prefetch(self: &Arc<Self>, update: Bytes, level: u32, then: Reply<Bytes>) {
+        let carries = level >= NeededLevel::VERSIONS.level;
+        let is_far = self.view().has_far() || carries && self.base.is_far();
+        let background = self.base.background.upgrade().filter(|_| is_far);
+        let Some(background) = background else { return then(Ok(update)) };
         let (this, then) = (Arc::clone(self), transfers::Reply::new(then));
         let clock = &self.base.clock;
         let (tiers, deadline) = (Arc::clone(background.tiers()), clock.now() + PREFETCH_MAX);
         let cancel = Cancel::new(Arc::clone(clock), Some(deadline));
         let job = move || {
-            let fetched =
-                this.lacking(&[update]).prefetch(&Fetcher::new(&tiers, Reach::Store, cancel));
+            let fetcher = Fetcher::new(&tiers, Reach::Store, cancel);
+            let fetched = match carries {
+                true => this.carrying(update, &fetcher),
+                false => {
+                    this.lacking(std::slice::from_ref(&update)).prefetch(&fetcher).map(|()| update)
+                }
+            };
             then.send(fetched.map_err(refusal));
         };
         // A job that finds no room answers when it is dropped.
         let _refused = background.store_workers().submit(job);
     }
 
+    /// The update with the values that it copies from settled rows. Near ones count too, since a merge
+    /// may take them to the store before the update is flushed.
+    fn carrying(&self, command: Bytes, fetcher: &Fetcher) -> Result<Bytes> {
+        let Some(update) = self.decoded(&command) else { return Ok(command) };
+        let (movable, state) = (update.movable_copies(), self.base.state.read());
+        let targets = find(&state, &update).unwrap_or_default().places.into_iter();
+        let place = |row| match row {
+            LiveRow::Sealed(at, row) => (at, row),
+            LiveRow::Memory(at, row) => (state.sealed.len() + at, row),
+        };
+        let places =
+            Vec::from_iter(targets.filter(|of| is_at_risk(&state, *of, &movable)).map(place));
+        let view = state.view();
+        drop(state);
+        if places.is_empty() {
+            return Ok(command);
+        }
+        let sources = Vec::from_iter(places.iter().map(|(at, row)| source(&view, *at, *row)));
+        let is_wanted = |id| movable.contains(&id);
+        let brought = bring(&sources, &is_wanted, COMMAND_BYTES_MAX, (fetcher, Caching::Both))?;
+        let sources = (brought.len() == sources.len()).then(|| brought.sources(&sources));
+        carry(&command, sources.as_deref(), &is_wanted)
+            .map_err(|error| Error::internal("an update cannot be read").caused_by(error))
+    }
+
+    /// Adds the values that the update at `index` carries, and notes if it lacks some.
+    pub(super) fn with_carried(
+        &self,
+        far: FarValues,
+        (state, index): (&mut State, u64),
+        (update, places): (&Updated, &[LiveRow]),
+    ) -> FarValues {
+        let (movable, carried) = (update.movable_copies(), &update.carried);
+        if places
+            .iter()
+            .any(|of| is_at_risk(state, *of, &movable) && !carried.has(state.source(*of)))
+        {
+            state.last_uncarried = index;
+            state.is_freeze_due |= carried.are_too_many;
+        }
+        if Bug::UpdateDoesNotWait.is_on(&**self.files.disk()) {
+            return far;
+        }
+        far.with_joined(carried.join(places.iter().map(|place| state.source(*place))))
+    }
+
     /// The far values for the update at `index`, if they are at hand.
     pub(super) fn far_values(&self, index: u64, lacking: &Lacking) -> Option<FarValues> {
-        if lacking.is_empty() || vicinal_storage::Bug::UpdateDoesNotWait.is_on(&**self.files.disk())
-        {
+        if lacking.is_empty() || Bug::UpdateDoesNotWait.is_on(&**self.files.disk()) {
             return Some(FarValues::default());
         }
         let mut fetch = self.fetching.fetch.lock();
@@ -107,17 +167,25 @@ impl Shard {
 
     /// The far rows that updates would copy if they were applied now.
     fn lacking(&self, updates: &[Bytes]) -> Lacking {
-        let (schema, mut lacking) = (Arc::clone(&self.settings().schema), Lacking::default());
-        // Apply reports a command that cannot be read.
-        let decode = |command| {
-            let (envelope, parts) = format::decode(command).ok()?;
-            decode_update(&envelope, &parts, &schema).ok()
-        };
-        for update in updates.iter().filter_map(decode) {
+        let mut lacking = Lacking::default();
+        for update in updates.iter().filter_map(|command| self.decoded(command)) {
             add_targets(&mut lacking, &self.base.state.read(), &update);
         }
         lacking
     }
+
+    /// Apply reports a command that cannot be read.
+    fn decoded(&self, update: &Bytes) -> Option<Updated> {
+        let (envelope, parts) = format::decode(update).ok()?;
+        decode_update(&envelope, &parts, &self.settings().schema).ok()
+    }
+}
+
+/// Whether a replay might find some of these columns of a row only in the store.
+fn is_at_risk(state: &State, place: LiveRow, movable: &[ColumnId]) -> bool {
+    let (rows, _) = state.source(place);
+    state.is_settled(place)
+        && movable.iter().any(|id| rows.has_vectors(*id) || rows.scalars(*id).is_some())
 }
 
 fn add_targets(lacking: &mut Lacking, state: &State, update: &Updated) {

@@ -4,7 +4,7 @@ use super::state::{LiveRow, State};
 use crate::command::Guard;
 use crate::write::WriteOutcome;
 use vicinal_segment::{CompiledFilter, Sought};
-use vicinal_types::{Cancel, ErrorKind, TenantKey, limits};
+use vicinal_types::{Cancel, ErrorKind, TenantKey, Version, limits};
 
 /// Rows whose columns are gathered for one filter evaluation. The number is small enough for one
 /// Arrow array to hold any values.
@@ -24,7 +24,7 @@ pub(crate) enum Existing {
     None,
     /// A live row that passes the write's condition, if there is one.
     Passing(LiveRow),
-    /// A live row that fails the write's condition.
+    /// A live row that fails the write's condition, or an id without the version that it expects.
     Refused,
     /// An expired row, which counts as absent.
     Expired(LiveRow),
@@ -47,6 +47,18 @@ pub(crate) fn existing<'a>(
     if let Some(condition) = &guard.condition {
         for (row, _) in failing(state, &all, condition) {
             all[row] = Existing::Refused;
+        }
+    }
+    for (existing, expected) in all.iter_mut().zip(guard.versions.iter().flatten()) {
+        let version = match *existing {
+            Existing::Passing(place) => {
+                let (rows, row) = state.source(place);
+                rows.versions.get(row)
+            }
+            Existing::None | Existing::Expired(_) | Existing::Refused => Version::NO_ROW,
+        };
+        if version != *expected {
+            *existing = Existing::Refused;
         }
     }
     all

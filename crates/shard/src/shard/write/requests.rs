@@ -7,22 +7,28 @@
 //! The file that keeps them over a restart has one section, kind 1, version 1:
 //! for each outcome, oldest first, little-endian: Raft index (8), request id
 //! (16), rows inserted (4), replaced (4), deleted (4), number of places of rows
-//! that were left out (4), those places (4 each).
+//! that were left out (4), those places (4 each). Section 2, version 1, has the digest of
+//! each outcome's request (4), or zero. It may be missing, and older releases ignore it.
 
 use crate::write::WriteOutcome;
 use std::collections::{HashMap, VecDeque};
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_storage::{Disk, SectionFile, SectionWriter, SegmentError};
 use vicinal_types::limits::{REQUEST_IDS_KEPT, REQUEST_PLACES_KEPT};
-use vicinal_types::{Error, RequestId, Result};
+use vicinal_types::{Error, ErrorKind, RequestId, Result};
 
 const REQUESTS: u32 = 1;
+const DIGESTS: u32 = 2;
 const SECTION_VERSION: u16 = 1;
 const FIXED_BYTES: usize = 40;
 
 /// Outcomes per block. A block is dropped as a whole, and shared with the flush that writes it.
 const BLOCK: usize = 4_096;
+
+/// A hash of what a request asks for, if its maker has made one.
+pub(crate) type Digest = Option<NonZeroU32>;
 
 /// The outcomes of recent writes.
 #[derive(Debug, Default)]
@@ -40,6 +46,7 @@ pub(crate) struct RequestWindow {
 struct Outcome {
     index: u64,
     request: RequestId,
+    digest: Digest,
     inserted: u32,
     replaced: u32,
     deleted: u32,
@@ -52,8 +59,7 @@ impl RequestWindow {
     /// The outcome of an earlier write with the same id, and its index, for the command at
     /// `index`.
     pub(crate) fn get(&self, request: RequestId, index: u64) -> Option<(u64, WriteOutcome)> {
-        let place = usize::try_from(self.numbers.get(&request)? - self.gone).ok()?;
-        let outcome = self.blocks.get(place / BLOCK)?.get(place % BLOCK)?;
+        let outcome = self.outcome(request)?;
         let left_out_since = self.last()?.left_out_so_far - outcome.left_out_so_far;
         if outcome.index + REQUEST_IDS_KEPT <= index || left_out_since > REQUEST_PLACES_KEPT {
             return None;
@@ -68,13 +74,39 @@ impl RequestWindow {
         Some((outcome.index, found))
     }
 
+    /// Refuses a known id that comes with another request. That changes no row, as a retry does not.
+    /// So replicas that know no digests agree.
+    pub(crate) fn check_digest(
+        &self,
+        request: Option<RequestId>,
+        digest: Digest,
+    ) -> Result<(), (ErrorKind, String)> {
+        let first = request.and_then(|request| self.outcome(request)?.digest);
+        if first.zip(digest).is_none_or(|(first, digest)| first == digest) {
+            return Ok(());
+        }
+        let reason = "the request id or Idempotency-Key was used for another write before, so this one is refused; use a new one for each write";
+        Err((ErrorKind::Invalid, reason.to_owned()))
+    }
+
+    fn outcome(&self, request: RequestId) -> Option<&Outcome> {
+        let place = usize::try_from(self.numbers.get(&request)? - self.gone).ok()?;
+        self.blocks.get(place / BLOCK)?.get(place % BLOCK)
+    }
+
     /// Remembers the outcome of the write at `index`.
-    pub(crate) fn insert(&mut self, index: u64, request: RequestId, outcome: &WriteOutcome) {
+    pub(crate) fn insert(
+        &mut self,
+        index: u64,
+        (request, digest): (RequestId, Digest),
+        outcome: &WriteOutcome,
+    ) {
         // Only a delete by filter can exceed 32 bits. A retry then gets the maximum.
         let count = |rows: u64| u32::try_from(rows).unwrap_or(u32::MAX);
         self.put(Outcome {
             index,
             request,
+            digest,
             inserted: count(outcome.inserted),
             replaced: count(outcome.replaced),
             deleted: count(outcome.deleted),
@@ -155,7 +187,11 @@ impl RequestWindow {
     /// # Errors
     /// `Corrupt` if the file is damaged.
     pub(crate) fn read(disk: &dyn Disk, path: &Path, file: u64) -> Result<Self> {
-        let section = SectionFile::open(disk, path, file)?.section(REQUESTS)?;
+        let file = SectionFile::open(disk, path, file)?;
+        let section = file.section(REQUESTS)?;
+        let digests = file.has_section(DIGESTS).then(|| file.section(DIGESTS)).transpose()?;
+        let digests = digests.iter().flat_map(|section| section.bytes.as_chunks().0);
+        let mut digests = digests.map(|digest| NonZeroU32::new(u32::from_le_bytes(*digest)));
         let mut window = Self::default();
         let mut rest = &section.bytes[..];
         while !rest.is_empty() {
@@ -165,7 +201,7 @@ impl RequestWindow {
                     "request ids in {path} are not as they were written"
                 )));
             };
-            window.put(outcome);
+            window.put(Outcome { digest: digests.next().flatten(), ..outcome });
             rest = after;
         }
         Ok(window)
@@ -214,6 +250,12 @@ impl Remembered {
                 writer.write(&place.to_le_bytes())?;
             }
         }
+        if self.outcomes().any(|outcome| outcome.digest.is_some()) {
+            writer.begin(DIGESTS, SECTION_VERSION)?;
+            for outcome in self.outcomes() {
+                writer.write(&outcome.digest.map_or(0, NonZeroU32::get).to_le_bytes())?;
+            }
+        }
         writer.finish()
     }
 }
@@ -225,6 +267,7 @@ fn decode(bytes: &[u8]) -> Option<(Outcome, &[u8])> {
     let outcome = Outcome {
         index: u64::from_le_bytes(fixed[..8].try_into().ok()?),
         request: RequestId(fixed[8..24].try_into().ok()?),
+        digest: None,
         inserted: number(24),
         replaced: number(28),
         deleted: number(32),
@@ -257,7 +300,7 @@ mod tests {
     fn outcomes_come_back_from_their_file_up_to_an_index() {
         let mut window = RequestWindow::default();
         for index in 1..=5 {
-            window.insert(index, id(index), &outcome(index, vec![3, 9]));
+            window.insert(index, (id(index), None), &outcome(index, vec![3, 9]));
         }
         let read = through_a_file(&window.up_to(3));
         assert_eq!(read.get(id(3), 6), Some((3, outcome(3, vec![3, 9]))));
@@ -266,12 +309,23 @@ mod tests {
     }
 
     #[test]
+    fn an_id_with_another_request_is_refused_also_after_a_restart() {
+        let (mut window, digest) = (RequestWindow::default(), NonZeroU32::new);
+        window.insert(1, (id(1), None), &outcome(1, Vec::new()));
+        window.insert(2, (id(2), digest(7)), &outcome(1, Vec::new()));
+        for window in [&through_a_file(&window.up_to(2)), &window] {
+            let passes = |(number, of)| window.check_digest(Some(id(number)), digest(of)).is_ok();
+            assert_eq!([(1, 8), (2, 7), (2, 0), (2, 8)].map(passes), [true, true, true, false]);
+        }
+    }
+
+    #[test]
     fn the_same_retries_are_known_when_the_log_is_applied_again() {
         let (durable, applied) = (10_000, REQUEST_IDS_KEPT + 50_000);
         let mut window = RequestWindow::default();
         for index in 1..=applied {
             window.forget(durable);
-            window.insert(index, id(index), &outcome(1, Vec::new()));
+            window.insert(index, (id(index), None), &outcome(1, Vec::new()));
         }
         let again = through_a_file(&window.up_to(durable));
         for first in [durable - 5_000, durable] {
@@ -292,10 +346,10 @@ mod tests {
         let places: Vec<u32> = (0..4_096).collect();
         let fitting = REQUEST_PLACES_KEPT / 4_096;
         for index in 1..=fitting + 1 {
-            window.insert(index, id(index), &outcome(0, places.clone()));
+            window.insert(index, (id(index), None), &outcome(0, places.clone()));
         }
         assert!(window.get(id(1), fitting + 2).is_some());
-        window.insert(fitting + 2, id(fitting + 2), &outcome(0, places));
+        window.insert(fitting + 2, (id(fitting + 2), None), &outcome(0, places));
         assert!(
             window.get(id(1), fitting + 3).is_none() && window.get(id(2), fitting + 3).is_some()
         );
@@ -305,14 +359,14 @@ mod tests {
     fn an_id_that_comes_again_after_its_time_has_its_new_outcome() {
         let mut window = RequestWindow::default();
         let late = REQUEST_IDS_KEPT + 1;
-        window.insert(1, id(1), &outcome(1, Vec::new()));
+        window.insert(1, (id(1), None), &outcome(1, Vec::new()));
         assert_eq!(window.get(id(1), late), None);
-        window.insert(late, id(1), &outcome(2, Vec::new()));
+        window.insert(late, (id(1), None), &outcome(2, Vec::new()));
         for index in 1..=BLOCK as u64 {
-            window.insert(late + index, id(1 + index), &outcome(1, Vec::new()));
+            window.insert(late + index, (id(1 + index), None), &outcome(1, Vec::new()));
         }
         let again = late + 5_000;
-        window.insert(again, id(1), &outcome(3, Vec::new()));
+        window.insert(again, (id(1), None), &outcome(3, Vec::new()));
         window.forget(again + REQUEST_IDS_KEPT - 1);
         assert_eq!(window.gone, BLOCK as u64, "its first two outcomes are gone");
         let found = window.get(id(1), again + REQUEST_IDS_KEPT - 1);

@@ -32,8 +32,13 @@ pub(crate) struct State {
     /// The manifest's files hold every write up to this Raft index. After a crash, later writes are
     /// replayed from the log.
     pub(crate) durable: u64,
-    /// The index of the last write whose filter needed each of the levels of filters.
-    pub(crate) last_extended: [u64; 2],
+    /// The index of the last write that needed each of the levels of the log.
+    pub(crate) last_extended: [u64; 3],
+    /// The index of the last update that copied values which a merge may take to the store, without
+    /// carrying them.
+    pub(crate) last_uncarried: u64,
+    /// Whether an update since the last freeze was too large to carry its values.
+    pub(crate) is_freeze_due: bool,
     /// When the first write since the last freeze was applied.
     pub(crate) first_change: Option<Instant>,
     /// For each column, the last write whose effect depends on its values.
@@ -110,7 +115,9 @@ impl State {
             requests,
             applied,
             durable: applied.index,
-            last_extended: [0; 2],
+            last_extended: [0; 3],
+            last_uncarried: 0,
+            is_freeze_due: false,
             first_change: None,
             last_read: BTreeMap::new(),
             deletions: Deletions::default(),
@@ -149,6 +156,14 @@ impl State {
                 (&chunk.rows, row)
             }
             LiveRow::Sealed(at, row) => (&self.sealed[at].view.file.rows, row),
+        }
+    }
+
+    /// Whether a row is sealed, or is about to be. Its segment may then get ahead of the log.
+    pub(crate) fn is_settled(&self, place: LiveRow) -> bool {
+        match place {
+            LiveRow::Memory(at, _) => self.memory[at].frozen_at.is_some(),
+            LiveRow::Sealed(..) => true,
         }
     }
 
@@ -211,7 +226,7 @@ impl State {
             bytes += growing.command_bytes + growing.copied_bytes;
         }
         let is_mostly_dead = 2 * dead > rows && bytes >= MOSTLY_DEAD_BYTES_MIN;
-        rows >= limits.max_rows || bytes >= limits.max_bytes || is_mostly_dead
+        rows >= limits.max_rows || bytes >= limits.max_bytes || is_mostly_dead || self.is_freeze_due
     }
 
     /// The sealed segments that have a digest.
@@ -223,7 +238,7 @@ impl State {
     pub(crate) fn freeze(&mut self) {
         let at = self.applied;
         self.all_growing().for_each(|segment| segment.freeze(at));
-        self.first_change = None;
+        (self.first_change, self.is_freeze_due) = (None, false);
         self.add_growing();
     }
 

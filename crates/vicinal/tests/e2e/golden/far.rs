@@ -1,6 +1,7 @@
 //! A data directory with far segments, and its store.
 //!
-//! One segment has lists, and one has none. The log has an update that copies far values.
+//! One segment has lists, and one has none. The log has an update that copies far values, and
+//! one with versions.
 
 use super::{GOLDEN, copy, versions};
 use crate::process::{Server, Setup, write_file};
@@ -93,6 +94,11 @@ async fn one_of_everything_far_survives_a_kill() {
     import(&server, root, 2_100..2_200);
     write_file(&root.join("forms.jsonl"), "{\"id\":7,\"form\":1}\n{\"id\":2150,\"form\":1}\n");
     server.run(&["import", "-c", "far", "--update", text(&root.join("forms.jsonl"))]);
+    let far = server.client().await.collection("far").versioned();
+    let (_, versions) = far.get(vec![7_i64, 2_150], &[]).await.expect("two rows");
+    let forms = vicinal_client::Rows::new(vec![2_150_i64, 2_151]).column("form", vec![2_i64, 2]);
+    let written = far.update(forms, vec![versions[1].clone(); 2]).await.expect("an answer");
+    assert_eq!(written.missing, [1]);
     let expected = answers(&server, root);
     let version = server.client().await.stats().await.expect("figures").version;
     server.kill();

@@ -7,6 +7,7 @@ use vicinal_types::{Column, Embedding, ScalarType, ScalarValue};
 
 fn embedded() -> Column {
     let embed = Embedding {
+        fingerprint: String::new(),
         model: "mini".into(),
         from: "body".into(),
         own_name: "Mini".into(),
