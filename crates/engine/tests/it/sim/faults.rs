@@ -140,6 +140,7 @@ impl Run<'_> {
         // Work that was under way has complained about the lost disk.
         self.warnings.take();
         self.expected.remove(&Expected::SkippedSweep);
+        self.leaderless.clear();
         if self.is_troubled || !matches!(stop, Stop::Clean) {
             self.expected.insert(Expected::TornLog);
         }

@@ -47,6 +47,8 @@ pub(super) struct Run<'a> {
     pub(super) warnings: Warnings,
     /// The warnings whose causes have happened.
     pub(super) expected: BTreeSet<Expected>,
+    /// The warnings of sweeps that have met a shard without a leader since the start.
+    pub(super) leaderless: BTreeSet<String>,
     /// Whether the answers of a clean stop are being collected.
     pub(super) is_stopping: bool,
     /// The requests and removals of the store when it was last checked.
@@ -79,6 +81,7 @@ impl<'a> Run<'a> {
             struck: None,
             warnings: Warnings::default(),
             expected: [Expected::PoorIndex].into(),
+            leaderless: BTreeSet::new(),
             is_stopping: false,
             store_seen: (0, 0),
             snapshots: Snapshots::default(),
@@ -211,7 +214,11 @@ impl<'a> Run<'a> {
         record(&self.scheduler, self.trace);
         self.count_struck();
         self.check_store();
-        let logged = self.warnings.take_unexpected(&self.expected);
+        let mut logged = self.warnings.take_unexpected(&self.expected);
+        // A shard that was just opened has no leader until its next log round. A sweep may meet it once.
+        logged.retain(|text| {
+            !text.contains("knows no leader") || !self.leaderless.insert(text.clone())
+        });
         assert!(self.is_troubled || logged.is_empty(), "without a cause, it logs {logged:?}");
         for at in 0..self.model.open.len() {
             let Answer::Awaited(receiver) = &self.model.open[at].answer else { continue };
