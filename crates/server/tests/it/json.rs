@@ -42,7 +42,13 @@ impl TestServer {
 
 impl Web {
     pub(crate) fn of(address: SocketAddr) -> Self {
-        Self { address, headers: vec![("host".into(), address.to_string()), ("content-type".into(), "application/json".into())] }
+        Self {
+            address,
+            headers: vec![
+                ("host".into(), address.to_string()),
+                ("content-type".into(), "application/json".into()),
+            ],
+        }
     }
 
     /// Sets a header. An empty value removes it.

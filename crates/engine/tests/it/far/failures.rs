@@ -172,7 +172,8 @@ fn a_store_that_ignores_conditions_gets_no_pack() {
     let store = SimObjects::new(1);
     store.ignore_conditions();
     let twins = Twins { store, disk: SimDisk::new(2), ..Twins::with(Metric::L2, 1) }.cold();
-    let error = twins.engine.create_collection("", spec("far", Metric::L2, Tier::Far), None).unwrap_err();
+    let error =
+        twins.engine.create_collection("", spec("far", Metric::L2, Tier::Far), None).unwrap_err();
     assert!(error.to_string().contains("conditional"), "{error}");
     assert!(twins.store.edit(|all| all.keys().all(|name| !name.ends_with(".pack"))));
 }
