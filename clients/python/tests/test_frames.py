@@ -1,5 +1,6 @@
 """pandas, polars, pyarrow and DuckDB, in and out."""
 
+import cProfile
 import subprocess
 import sys
 from collections.abc import Callable
@@ -92,3 +93,23 @@ line.upsert(line.get(2, columns="**").to_pandas().assign(id=3))
     assert list(line.get(3, columns="**")) == [
         {"id": 3, "vector": [0.5, 2], "tens": 77, "note": None}
     ]
+
+
+@pytest.mark.parametrize("form", [dict, pd.DataFrame, pl.DataFrame, pa.table])
+@pytest.mark.parametrize("id_type", [int, str])
+def test_create_looks_at_no_row_that_insert_does_not(db: Database, form: Any, id_type: Any) -> None:
+    def calls(rows: int, *, creates: bool) -> int:
+        vectors = np.ones((rows, 16), np.float32)
+        ids = [id_type(at) for at in range(rows)]
+        lists = vectors if form in (dict, pl.DataFrame) else list(vectors)
+        data = form({"id": ids, "vector": lists, "word": [None, "a"] * (rows // 2)})
+        with cProfile.Profile() as profile:
+            db.create("points", data) if creates else db["points"].upsert(data)
+        return sum(entry.callcount for entry in profile.getstats())
+
+    def more(rows: int) -> int:
+        difference = calls(rows, creates=True) - calls(rows, creates=False)
+        db.drop("points")
+        return difference
+
+    assert more(6_000) - more(2_000) < 2_000

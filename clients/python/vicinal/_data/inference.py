@@ -6,7 +6,6 @@ import itertools
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable
-from datetime import date
 from typing import Any, Literal
 
 from .._lazy import np
@@ -21,8 +20,8 @@ from .declaration import (
     MultiVector,
     SparseVector,
     Vector,
-    frame_type,
 )
+from .kinds import classes_of, present, scalar_type
 from .multi import is_matrix
 from .sparse import MatrixRow, is_by_index, is_scipy
 from .tables import POSITION, UNNAMED, Table
@@ -42,7 +41,6 @@ from .values import (
 
 _ID_NAMES = ("_id", "pk", "id", "doc_id", "ids", "uuid")
 _LONG_DIMENSION = 16
-_ARRAY_ITEMS_MAX = 4096
 _MEASURED_ROWS = 1000
 
 
@@ -85,8 +83,10 @@ class Plan:
         if self._id is not None:
             ids = table.get(self._id, [None] * len(positions))
         else:
-            ids = positions if self._index is None else [self._index[at] for at in positions]
-        converted: Table = {"id": [_text(it) for it in ids] if self._id_type is str else ids}
+            ids = positions if self._index is None else _taken(self._index, positions)
+        if self._id_type is str and classes_of(ids) != {str}:
+            ids = [_text(it) for it in ids]
+        converted: Table = {"id": ids}
         if self._series:
             converted["vector"] = np.column_stack([table.pop(name) for name in self._series])
         for name, values in table.items():
@@ -101,6 +101,9 @@ class Plan:
         values = itertools.chain.from_iterable(self._parts[name])
         return (value for value in values if not is_null(value))
 
+    def _has(self, name: str, kind: type) -> bool:
+        return any(issubclass(of, kind) for part in self._parts[name] for of in classes_of(part))
+
     def _with_keys(self, ids: list[Any]) -> list[Any]:
         """With a shard key, a row is named by its id and its tenant."""
         found = (name for name in self._parts if column_name(str(name)) == self._shard_key)
@@ -114,18 +117,22 @@ class Plan:
         """The column `id`, or one with a usual name and a value of its own in each row."""
 
         def can_be_ids(name: str) -> bool:
+            if _distinct_ids(self._parts[name], self._row_count):
+                return True
             values = [it for it in self._values(name) if not is_many(it) and not is_mapping(it)]
             is_whole = len(values) == self._row_count and not any(map(_has_fraction, values))
             return is_whole and len(set(self._with_keys(values))) == self._row_count
 
         usual = (name for it in _ID_NAMES for name in self._parts if str(name).lower() == it)
         found = "id" if "id" in self._parts else next(filter(can_be_ids, usual), None)
-        ids = self._values(found) if found else () if self._index is None else self._index
-        if found == "id":
-            ids = list(ids)
-            _check_distinct(self._with_keys(ids))
-        is_int = all(is_number(it) and -(2**63) <= plain(it) < 2**63 for it in ids)
-        self._id_type: type[int | str] = stated or (int if is_int else str)
+        parts = self._parts[found] if found else [] if self._index is None else [self._index]
+        if (kind := _distinct_ids(parts, sum(map(len, parts)))) is None:
+            ids = [value for part in parts for value in present(part)]
+            if found == "id":
+                _check_distinct(self._with_keys(ids))
+            is_int = all(is_number(it) and -(2**63) <= plain(it) < 2**63 for it in ids)
+            kind = int if is_int else str
+        self._id_type: type[int | str] = stated or kind
         return found
 
     def _choose_columns(self, metric: Metric | None) -> dict[str, object]:
@@ -201,7 +208,7 @@ class Plan:
         return {is_by_index(it) for it in values if not is_mapping(it) or len(it)} == {True}
 
     def _has_nulls(self, name: str) -> bool:
-        return sum(1 for _ in self._values(name)) < self._row_count
+        return sum(len(present(part)) for part in self._parts[name]) < self._row_count
 
     def _choose_vectors(
         self, free: list[str], metric: Metric, *, guesses: bool
@@ -210,13 +217,14 @@ class Plan:
 
         Short lists and series are only guesses, for a collection that has nothing else to search.
         """
-        lengths = {name: length for name in free if (length := self._usual_length(name))}
+        measured = {name: length for name in free if (length := self._usual_length(name))}
         stated = [key for key, of in self._stated.items() if isinstance(of, Vector)]
-        own = [name for name in lengths if (column_name(name) if name else "vector") in stated]
-        lengths = {it: n for it, n in lengths.items() if column_name(it) not in self._stated}
+        own = [name for name in measured if (column_name(name) if name else "vector") in stated]
+        lengths = {it: n for it, n in measured.items() if column_name(it) not in self._stated}
         sure = own or [name for name in lengths if self._is_surely_vectors(name, lengths[name])]
         longest = max(lengths, key=lengths.__getitem__, default=None)
-        series = _series([name for name in free if _scalar_type(self._parts[name]) in _NUMBERS])
+        numbered = (name for name in free if name[-1:].isdigit() and name not in measured)
+        series = _series([name for name in numbered if scalar_type(self._parts[name]) in _NUMBERS])
         if not (sure or guesses or (len(series) >= _LONG_DIMENSION and not self._is_embedded)):
             return {}
         if not sure and len(series) > lengths.get(longest or "\0", 1):
@@ -225,7 +233,7 @@ class Plan:
         sure = sure or ([] if longest is None else [longest])
         if stated and not own and len(stated) == len(sure) == 1:
             self._names[sure[0]] = stated[0]
-        return {name: self._vector(name, metric) for name in sure}
+        return {name: self._vector(name, measured[name], metric) for name in sure}
 
     def _usual_length(self, name: str) -> int | None:
         first = list(itertools.islice(self._values(name), _MEASURED_ROWS))
@@ -238,11 +246,11 @@ class Plan:
         first = np.asarray(_parsed(next(iter(self._values(name)))))
         return bool(named) or (length >= _LONG_DIMENSION and first.dtype.kind not in "iu")
 
-    def _vector(self, name: str, metric: Metric) -> Vector:
+    def _vector(self, name: str, length: int, metric: Metric) -> Vector:
         first = next(iter(self._values(name)))
         if isinstance(first, str):
             self._converters[name] = _parsed
-        dtype, length = np.asarray(_parsed(first)).dtype.name, self._usual_length(name) or 0
+        dtype = np.asarray(_parsed(first)).dtype.name
         elements: dict[str, Element] = {"float16": "f16", "bfloat16": "bf16", "int8": "i8"}
         element = elements.get(dtype, "f32")
         if metric in ("hamming", "jaccard"):
@@ -251,55 +259,15 @@ class Plan:
         return Vector(length, metric, element=element, nullable=self._has_nulls(name))
 
     def _scalar(self, name: str) -> Column:
-        kind = _scalar_type(self._parts[name])
+        kind = scalar_type(self._parts[name])
         if kind == "mixed":
             kind, self._converters[name] = "string", _text
-        elif kind == "json":
+        elif kind == "json" and self._has(name, str):
             self._converters[name] = lambda it: JsonString(it) if isinstance(it, str) else it
         return Column(kind, nullable=self._names[name] != self._shard_key)
 
 
 _NUMBERS = ("int8", "int16", "int32", "int64", "float32", "float64")
-
-
-def _scalar_type(parts: list[Values]) -> str:
-    """The type that holds all values. `mixed` is a string that not all of them are."""
-    dtypes = {part.dtype if is_array(part) and part.ndim == 1 else None for part in parts}
-    dtype = dtypes.pop() if len(dtypes) == 1 else None
-    if (
-        dtype is not None
-        and dtype.kind != "O"
-        and dtype != np.uint64
-        and (own := frame_type(dtype))
-    ):
-        return own
-    values = [value for part in parts for value in part if not is_null(value)]
-    kinds = set(map(_kind, values))
-    if kinds == {"list"}:
-        items = [item for value in values for item in value]
-        fit = all(len(value) <= _ARRAY_ITEMS_MAX for value in values) and not any(
-            map(is_null, items)
-        )
-        item = _scalar_type([items]) if items and fit else "json"
-        return "json" if item in ("json", "mixed") or item.startswith("array") else f"array<{item}>"
-    if kinds and kinds <= {"list", "json"}:
-        return "json"
-    if kinds == {"int64", "float64"}:
-        return "float64"
-    return "string" if not kinds else kinds.pop() if len(kinds) == 1 else "mixed"
-
-
-def _kind(given: Any) -> str:
-    value = plain(given)
-    if isinstance(value, bool):
-        return "bool"
-    if isinstance(value, int):
-        return "int64" if -(2**63) <= value < 2**63 else "mixed"
-    if isinstance(value, (str, date)):
-        return "string" if isinstance(value, str) else "timestamp"
-    if hasattr(value, "__float__") and not is_many(value):
-        return "float64"
-    return "json" if is_mapping(value) else "list" if is_many(value) else "mixed"
 
 
 def _text(given: Any) -> object:
@@ -321,6 +289,21 @@ def _decoded(value: bytes) -> object:
         return value.decode()
     except UnicodeDecodeError:
         return value
+
+
+def _distinct_ids(parts: list[Values], count: int) -> type[int | str] | None:
+    """The type of `count` different ids, if that is plain to see."""
+    if parts and all(is_array(it) and it.ndim == 1 and it.dtype.kind == "i" for it in parts):
+        ids = np.sort(np.concatenate(parts))
+        return int if len(ids) == count and (ids[1:] != ids[:-1]).all() else None
+    classes = {of for part in parts for of in classes_of(part)}
+    if classes not in ({str}, {int}) or len(all_ids := set[Any]().union(*parts)) != count:
+        return None
+    return int if classes == {int} and -(2**63) <= min(all_ids) and max(all_ids) < 2**63 else str
+
+
+def _taken(values: Values, places: Values) -> Values:
+    return values[places] if is_array(values) else [values[at] for at in places]
 
 
 def _check_distinct(ids: list[Any]) -> None:
@@ -353,7 +336,8 @@ def _parsed(value: Any) -> Any:
 def _is_numbers(value: Any) -> bool:
     if is_array(value):
         return value.ndim == 1 and value.dtype.kind not in "OUSM"
-    return value.__class__ in (list, tuple) and all(map(is_number, value))
+    is_list = value.__class__ in (list, tuple)
+    return is_list and all(issubclass(of, (int, float, np.number)) for of in set(map(type, value)))
 
 
 def _series(names: list[str]) -> list[str]:
