@@ -97,10 +97,12 @@ impl DiskRoom {
         self.reserve.max(self.for_deletes.load(Ordering::Relaxed) + self.reserve / 2)
     }
 
-    /// Counts an admitted write until the next check: once for the log, and once for its file.
+    /// Counts an admitted write until the next check: for the log, for its file, and for deleting half
+    /// of its rows. That takes half of its bytes and their tombstones.
     pub fn admit(&self, bytes: u64) {
         self.use_up(bytes);
         self.unsealed.fetch_add(bytes, Ordering::Relaxed);
+        self.for_deletes.fetch_add(bytes, Ordering::Relaxed);
     }
 
     /// Lowers the free bytes of the last check, if there was one.
@@ -279,11 +281,11 @@ mod tests {
     #[test]
     fn a_write_counts_before_the_next_check() {
         let (_, room) = room(3_000);
-        room.admit(1_000);
-        room.check_write().expect("2,000 are left, and as many are needed");
+        room.admit(833);
+        room.check_write().expect("2,167 are left for its file, for deletes and half the reserve");
         room.admit(1);
         let error = room.check_write().expect_err("one too many").to_string();
-        assert!(error.contains("1999 bytes free, writes need 2001"), "{error}");
+        assert!(error.contains("2166 bytes free, writes need 2168"), "{error}");
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, insert, open, options, range, spec};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{Compaction, Engine, EngineOptions};
@@ -40,10 +41,12 @@ fn check_room_comes_back(reserve: u64, capacity: u64, is_deleted: fn(i64, i64) -
     for ids in ids.chunks(1_000) {
         delete(&engine, ids).expect("deletes go on");
     }
+    let sized = |path: PathBuf| Some((disk.contents(&path).ok()?.len(), path));
+    let files = || Vec::from_iter(disk.paths().into_iter().filter_map(sized));
     // One batch may fit what the log has freed. A fifth of the rows needs the room of a merge.
     for first in (next..next + next / 5).step_by(1_000) {
         while let Err(error) = insert(&engine, &range(first..first + BATCH), 0) {
-            assert!(SystemClock.now() < end, "at row {first} of {next}: {error}");
+            assert!(SystemClock.now() < end, "at row {first} of {next}: {error}; {:?}", files());
             std::thread::park_timeout(Duration::from_millis(20));
         }
     }
