@@ -41,6 +41,7 @@ impl Tiers {
             let id = Bytes::from(self.around.cluster.clone());
             let create = |store: &dyn Objects| store.create(MARKER, id.clone(), cancel);
             self.store.call(cancel, create).map_err(away)?;
+            self.troubles.lock().owner_checked = Some(self.around.clock.now());
         }
         self.check_marker(cancel).and_then(|()| self.check_conditions(cancel))
     }

@@ -9,7 +9,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// The packs that are tried again in one round.
 const RETRIES_MAX: usize = 16;
 
-/// The time between two looks at the marker and at `CONFLICT`.
+/// The time between two looks at the marker and at `CONFLICT`, while something is wrong with them.
 const OWNER_PAUSE: Duration = Duration::from_secs(30);
 
 /// Failed uploads are repeated within a minute. After this time nobody wants to upload any more.
@@ -49,8 +49,10 @@ impl Troubles {
         due.into_iter().take(RETRIES_MAX).map(|(_, name, piece)| (name.clone(), piece)).collect()
     }
 
+    /// An idle node looks once after its start. Later, sweeps and uploads meet a new `CONFLICT`.
     pub(crate) fn is_owner_due(&self, now: Instant) -> bool {
-        self.owner_checked.is_none_or(|at| now >= at + OWNER_PAUSE)
+        let is_open = self.barrier.is_some() || !self.keeps_conditions;
+        self.owner_checked.is_none_or(|at| is_open && now >= at + OWNER_PAUSE)
     }
 
     pub(crate) fn upload_failure(&self, now: Instant) -> Option<String> {
