@@ -22,13 +22,19 @@ TEXTS = ["aaa", "bbb", "aaaaaaaab"]
 class Letters(BaseHTTPRequestHandler):
     """Counts the letters a, b and c. It refuses a text with "!"."""
 
+    limited = 0
+    """So many further calls with a text that ends with "?" get 429."""
+
     def do_POST(self) -> None:
         texts = json.loads(self.rfile.read(int(self.headers["content-length"])))["input"]
         vectors = [[text.count("a"), text.count("b"), text.count("c") + 0.01] for text in texts]
         data = [{"index": at, "embedding": vector} for at, vector in enumerate(vectors)]
         is_refused = "!" in "".join(texts)
         body = json.dumps({"error": {"message": "too loud"}} if is_refused else {"data": data})
-        self.send_response(400 if is_refused else 200)
+        is_limited = Letters.limited > 0 and any(text.endswith("?") for text in texts)
+        Letters.limited -= is_limited
+        self.send_response(429 if is_limited else 400 if is_refused else 200)
+        self.send_header("retry-after-ms", "1")
         self.send_header("content-length", str(len(body)))
         self.end_headers()
         self.wfile.write(body.encode())
@@ -91,6 +97,25 @@ def test_a_new_column_is_filled(db: Database) -> None:
     done = notes.embed(skip_refused=True)
     assert done[:3] == (301, 1, 0) and [it[:2] for it in done.refused] == [(302, None)]
     assert notes.search("bb").ids[0] == 300
+
+
+async def test_loads_wait_for_the_model_beyond_their_retries(
+    db: Database, capsys: pytest.CaptureFixture[str]
+) -> None:
+    texts = [f"{at} a" for at in range(400)]
+    db.create("notes", texts[:1], embed=ServerModel("mini"), texts="text")
+    with vicinal.connect(db.address, retries=1) as connection:
+        Letters.limited = 20
+        written = connection["notes"].upsert([*texts, "b?"], ids=range(401), progress=True)
+    assert (written.inserted, Letters.limited) == (400, 0)
+    assert "waiting 1 s for the model" in capsys.readouterr().err
+    db["notes"].add_column("second", Vector(None, "cosine", embed=ServerModel("mini", "text")))
+    async with vicinal.connect_async(db.address, retries=1) as waiting:
+        Letters.limited = 20
+        assert ((await waiting["notes"].embed("second")).embedded, Letters.limited) == (401, 0)
+    with vicinal.connect(db.address, retries=0) as hasty, pytest.raises(vicinal.ResourceExhausted):
+        Letters.limited = 4
+        hasty["notes"].insert(["c?"], ids=[500])
 
 
 async def test_langchain_needs_no_embedding(db: Database) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import os
 import threading
+import time
 import weakref
 from collections.abc import Awaitable, Callable, Generator
 from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
@@ -44,6 +45,9 @@ class Channel:
         """Starts a call in the background."""
         call.start()
         return Started(call, None)
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)  # noqa: ASYNC251
 
     async def connection(self) -> Connection:
         """Returns the connection. A new process makes its own."""
@@ -85,6 +89,11 @@ class AsyncChannel(Channel):
 
     async def finish(self, call: Call[T]) -> T:
         return await self.start(call)
+
+    async def sleep(self, seconds: float) -> None:
+        import asyncio
+
+        await asyncio.sleep(seconds)
 
     def start(self, call: Call[T]) -> Started[T]:
         import asyncio

@@ -38,9 +38,14 @@ class Meter:
                 self._due = now + _REDRAW_S
                 self._draw(end="")
 
-    def _draw(self, end: str) -> None:
-        self._width = max(self._width, len(self._line))
-        print("\r" + self._line.ljust(self._width), end=end, file=sys.stderr, flush=True)
+    def show_wait(self, seconds: float) -> None:
+        if self._progress is True:
+            self._draw(end="", more=f"; waiting {max(seconds, 1):.0f} s for the model")
+
+    def _draw(self, end: str, more: str = "") -> None:
+        line = (self._line or f"{self._label}: 0 {self._unit}") + more
+        self._width = max(self._width, len(line))
+        print("\r" + line.ljust(self._width), end=end, file=sys.stderr, flush=True)
 
 
 def _is_watched() -> bool:

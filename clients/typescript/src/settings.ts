@@ -29,6 +29,8 @@ export type ConnectOptions = Optional<{
   timeoutMs: number;
   /** How often to repeat a call while no server is available, by default 5. */
   retries: number;
+  /** Hears of each wait of a write for a model that limits its rate. */
+  onModelWait: (ms: number, reason: string) => void;
   /** How fresh reads are in a cluster, by default "strong". */
   consistency: Consistency;
   /** How reads choose a replica, by default as the cluster says. */
@@ -60,6 +62,7 @@ const CONNECT_KEYS = Object.keys({
   allowPlaintext: 0,
   timeoutMs: 0,
   retries: 0,
+  onModelWait: 0,
   consistency: 0,
   balance: 0,
   session: 0,

@@ -132,7 +132,13 @@ export class Transport {
         if (isInDoubt && !DOUBT.test(error.message)) error.message += `; ${DOUBT_NOTE}`;
         isInDoubt ||= request.effect === "write" && mayBeApplied(error);
         // The server has tried its model as often as is of use.
-        if (error.message.startsWith("model `") && error.retryAfterMs === undefined) throw error;
+        if (isOfModel(error) && error.retryAfterMs === undefined) throw error;
+        if (isOfModel(error) && isBusy(error) && request.effect !== "read" && retries > 0) {
+          const ms = waitMs(0, error.retryAfterMs ?? 0);
+          this.#options.onModelWait?.(ms, error.message);
+          await sleep(ms, signal);
+          continue;
+        }
         const isSilent = error.code === "deadline_exceeded" && error.cause !== undefined;
         const isAway = error.code === "unavailable" || isSilent;
         if (isAway) {
@@ -196,6 +202,10 @@ function isSafeToRepeat(request: Request, error: VicinalError): boolean {
 function mayBeApplied(error: VicinalError): boolean {
   if (error.cause !== undefined) return !wasNeverSent(error);
   return DOUBT.test(error.message) || error.status === 502 || error.status === 504;
+}
+
+function isOfModel(error: VicinalError): boolean {
+  return error.message.startsWith("model `");
 }
 
 /** Whether the server did nothing, and said when to come back. */

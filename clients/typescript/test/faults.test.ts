@@ -65,6 +65,17 @@ test("the last error of a write says if an earlier attempt may have been applied
   }
 });
 
+test("a load waits for a model beyond its retries, and a read does not", async (t) => {
+  const message = "model `mini` answered 429";
+  const limited = answer({ code: "resource_exhausted", message }, 429, { "retry-after": "0" });
+  const { address } = await mock(t, limited, limited, limited, inserted, limited);
+  const reasons: string[] = [];
+  const db = connect(address, { retries: 1, onModelWait: (_, reason) => reasons.push(reason) });
+  assert.equal((await db.collection("rows").insert({ id: 1 })).inserted, 1);
+  await assert.rejects(db.collection("rows").count(), { code: "resource_exhausted" });
+  assert.deepEqual(reasons, [message, message, message]);
+});
+
 test("the next address is tried, and then kept", async (t) => {
   const [first, second] = [await mock(t, cut), await mock(t, counted)];
   const rows = connect([first.address, second.address], { retries: 0 }).collection("rows");

@@ -31,6 +31,7 @@ from ..types import Copies, Key, Message, Progress, Written
 from .copies import weakest, with_copies
 from .embedding import Gaps, existing_rows, with_named_texts
 from .handles import Remote
+from .waiting import call_patiently
 
 T = TypeVar("T")
 
@@ -48,13 +49,12 @@ _EMBEDDED_ROWS = 128
 class _Batch(NamedTuple):
     ids: list[Any]
     names: Values
+    """The ids, with their tenants if the rows have them."""
     request: Message
 
 
 class _Flight(NamedTuple):
-    ids: list[Any]
-    names: Values
-    """The ids, with their tenants if the rows have them."""
+    batch: _Batch
     answer: Started[Message]
 
 
@@ -80,14 +80,14 @@ class Load:
 
     async def run(self, progress: Progress, convert: Callable[[Table], Table] = dict) -> Written:
         try:
-            with Meter(progress, self._fields["collection"], "rows") as meter:
+            with Meter(progress, self._fields["collection"], "rows") as self._meter:
                 while table := await self._take():
                     schema = await self._remote.schema()
                     table = with_named_texts(convert(table), schema, self._remote.embedder)
                     for part in self._parts(table, schema):
-                        await self._embed_and_write(part, meter)
+                        await self._embed_and_write(part)
                 await self._land(leave=0)
-                meter.show(self._row_count, self._source.row_count)
+                self._meter.show(self._row_count, self._source.row_count)
         except BaseException as error:
             for flight in self._flights:
                 flight.answer.cancel()
@@ -98,19 +98,19 @@ class Load:
         counts = Written(self._inserted, self._updated, self._skipped)
         return with_copies(counts, self._row_count, self._copies)
 
-    async def _embed_and_write(self, table: Table, meter: Meter) -> None:
+    async def _embed_and_write(self, table: Table) -> None:
         """Writes the rows of each call of `embed` at once, so that a failure wastes no vector."""
         remote, is_update = self._remote, self._method == "Rows/Update"
         if (embedder := remote.embedder) is None:
-            return await self._write(table, meter)
+            return await self._write(table)
 
         async def find(schema: Schema) -> Gaps:
             return Gaps(table, schema, embedder, is_update=is_update)
 
         if not (gaps := await self._embedding(remote.with_schema(find))).rows:
-            return await self._write(table, meter)
+            return await self._write(table)
         for run in gaps.runs(await self._skip_existing(table, gaps.rows)):
-            await self._write(await self._embedding(gaps.filled(run, remote)), meter)
+            await self._write(await self._embedding(gaps.filled(run, remote)))
 
     async def _embedding(self, step: Awaitable[T]) -> T:
         """If a step fails, the rows before are seen through first."""
@@ -132,12 +132,12 @@ class Load:
         self._row_count += len(found)
         return found
 
-    async def _write(self, table: Table, meter: Meter) -> None:
+    async def _write(self, table: Table) -> None:
         await self._keep_order(table)
         start = 0
         while start < len(table["id"]):
             start += await self._send(table, start)
-            meter.show(self._row_count, self._source.row_count)
+            self._meter.show(self._row_count, self._source.row_count)
 
     def _parts(self, table: Table, schema: Schema) -> Iterator[Table]:
         """Cuts a table so that no part has a row twice. A part of an update has one tenant."""
@@ -164,7 +164,7 @@ class Load:
         if self._schema is not None and self._flights:
             ids = checked_ids(table["id"], self._schema)
             names = set(row_names(table, ids, _key_column(table, self._schema)))
-            if not all(names.isdisjoint(flight.names) for flight in self._flights):
+            if not all(names.isdisjoint(flight.batch.names) for flight in self._flights):
                 await self._land(leave=0)
 
     async def _send(self, table: Table, start: int) -> int:
@@ -174,7 +174,7 @@ class Load:
         # The first batch goes alone. It shows whether the known schema still holds.
         async def first(schema: Schema) -> int:
             batch = self._cut(table, start, schema)
-            await self._count(batch.ids, channel.call(self._method, batch.request))
+            await self._count(batch)
             self._schema = schema
             return len(batch.ids)
 
@@ -188,7 +188,7 @@ class Load:
             return await self._remote.with_schema(first)
         call = (await channel.connection()).call(self._method, batch.request, current_traceparent())
         await self._land(leave=_BATCHES_IN_FLIGHT - 1)
-        self._flights.append(_Flight(batch.ids, batch.names, channel.start(call)))
+        self._flights.append(_Flight(batch, channel.start(call)))
         if self._is_slow:
             await self._land(leave=0)
         return len(batch.ids)
@@ -249,12 +249,12 @@ class Load:
 
     async def _land(self, leave: int) -> None:
         while len(self._flights) > leave:
-            flight = self._flights.popleft()
-            await self._count(flight.ids, flight.answer)
+            await self._count(*self._flights.popleft())
 
-    async def _count(self, ids: list[Any], call: Awaitable[Message]) -> None:
+    async def _count(self, batch: _Batch, begun: Awaitable[Message] | None = None) -> None:
+        ids, channel = batch.ids, self._remote.channel
         try:
-            answer = await call
+            answer = await call_patiently(channel, self._method, batch.request, self._meter, begun)
         except Error as error:
             error.args = (_with_id(str(error), ids),)
             raise

@@ -8,6 +8,7 @@ from .._progress import Meter
 from ..errors import InvalidArgument, NotFound, PermissionDenied, Unimplemented
 from ..types import Embedded, Message, Progress, Refused
 from .handles import CollectionHandle, DatabaseHandle, Remote, channel_of, remote_of
+from .waiting import call_patiently
 
 _TOO_OLD = (
     "the server is too old for models, `MultiVector`, `dimensions`, `typos` and `prefix`; "
@@ -43,7 +44,7 @@ async def embed(
     refused: list[Refused] = []
     with Meter(progress, self.name, "rows") as meter:
         while True:
-            answer = await channel.call("Rows/Embed", request)
+            answer = await call_patiently(channel, "Rows/Embed", request, meter)
             embedded, blank = embedded + answer["embedded"], blank + answer["blank"]
             changed += answer["changed"]
             refused += [
