@@ -4,8 +4,8 @@
 #
 #   VICINAL_DATASETS=DIR benches/tiers.sh [CHECK...]
 #
-# The checks are levels, recall, large, hang, cluster, wear and older. The last one needs OLD, the
-# program of a release without tiers. WHEEL names another wheel than that in dist/, and VICINAL
+# The checks are levels, lag, recall, large, hang, cluster, wear and older. The last one needs OLD,
+# the program of a release without tiers. WHEEL names another wheel than that in dist/, and VICINAL
 # another program than target/dist/vicinal. WEAR_S (600) is the length of `wear`.
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")

@@ -1,5 +1,6 @@
 """A bucket in memory that speaks enough of S3, with the delays of a real one."""
 
+import random
 import re
 import threading
 import time
@@ -8,6 +9,7 @@ from urllib.parse import parse_qs, unquote, urlsplit
 
 WAIT_S = 0.060
 BYTES_PER_S = 100e6
+HELD_S = 60
 
 
 class SlowStore(ThreadingHTTPServer):
@@ -20,6 +22,8 @@ class SlowStore(ThreadingHTTPServer):
         self.objects: dict[str, bytes] = {}
         self.parts: dict[str, dict[int, bytes]] = {}
         self.requests = 0
+        self.held_share = 0.0
+        """This share of the requests is held for a minute."""
         self.answers = threading.Event()
         """While this is cleared, the store hangs."""
         self.answers.set()
@@ -57,6 +61,8 @@ class Handler(BaseHTTPRequestHandler):
         self.server.requests += 1
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.answers.wait()
+        if random.random() < self.server.held_share:
+            time.sleep(HELD_S)
         url = urlsplit(self.path)
         name = unquote(url.path).removeprefix("/bucket").lstrip("/")
         return name, parse_qs(url.query, keep_blank_values=True), body

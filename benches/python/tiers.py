@@ -9,7 +9,6 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable
-from functools import partial
 from itertools import count, cycle
 from pathlib import Path
 from statistics import median
@@ -36,6 +35,7 @@ from tier_stage import (
 )
 
 COLD_SEARCHES = 21
+LAGGING_SEARCHES = int(os.environ.get("LAGGING_SEARCHES", "300"))
 NO_WARM_UP = {"tiering__warm_up": "[]"}
 
 
@@ -91,6 +91,23 @@ def levels(scratch: Path) -> None:
         "all in L1",
         f"{rates[0]:,.0f} queries/s, {rates[0] / rates[1]:.2f} of a near `IVF_RABITQ`; recalls {recalls}",
     )
+
+
+def lag(scratch: Path) -> None:
+    store, queries = SlowStore(), wordnet("query")
+    node = Node(scratch / "data", store.settings(), **NO_WARM_UP)
+    load(node.start(), "far", "far")
+    for store.held_share in [0.0, 0.01]:
+        times, before = [], store.requests
+        for query in queries[:LAGGING_SEARCHES]:
+            node.stop(forget_l2=True)
+            far = node.start()["far"]
+            len(far)
+            times.append(timed(far.search, query)[0])
+        p50, p99, most = np.percentile(times, [50, 99, 100])
+        figures = f"p50 {p50:.0f} ms, p99 {p99:.0f} ms ({p99 / p50:.1f} times), at most {most:.0f} ms"
+        figures += f"; {(store.requests - before) / len(times):.1f} requests a start and search"
+        row(f"empty caches, {store.held_share:.0%} of the requests held", figures)
 
 
 def recall(scratch: Path) -> None:
@@ -202,22 +219,20 @@ def hang(scratch: Path) -> None:
     for hangs in [False, True] * 5:
         node.stop(forget_l2=True)
         store.answers.clear() if hangs else store.answers.set()
-        # The start replays the update, which pauses if the store hangs.
         db = node.start()
+        assert db["far"].count("topic = 99") == 100, "the update is replayed without the store"
         waiting = [miss(node, query) for query in base[:64]]
         time.sleep(1.5)
         assert not hangs or all(search.poll() is None for search in waiting)
-        assert not hangs or "opens later" in node.log.read_text()
         rates[hangs].append(rates_of(db))
         store.answers.set()
         assert all(search.wait() == 0 for search in waiting)
-        until("the update is applied", partial(is_open, db["far"]))
     kept = [
         median(b[at] / a[at] for a, b in zip(rates[False], rates[True], strict=True))
         for at in range(2)
     ]
     row(
-        "a store that hangs, with an update paused",
+        "a store that hangs",
         f"other collections keep {kept[0]:.0%} of their searches and {kept[1]:.0%} of their writes",
     )
 
@@ -228,13 +243,6 @@ def miss(node: Node, query: Floats) -> subprocess.Popen[bytes]:
     quiet = subprocess.DEVNULL
     STARTED.append(subprocess.Popen(line, env=node.plain, stdout=quiet, stderr=quiet))
     return STARTED[-1]
-
-
-def is_open(collection: vicinal.Collection) -> bool:
-    try:
-        return collection.count("topic = 99") == 100
-    except vicinal.Error:
-        return False
 
 
 def cluster(scratch: Path) -> None:
@@ -382,9 +390,8 @@ def older(scratch: Path) -> None:
 
 
 def main() -> None:
-    checks = {
-        check.__name__: check for check in [levels, recall, large, hang, cluster, wear, older]
-    }
+    known = [levels, lag, recall, large, hang, cluster, wear, older]
+    checks = {check.__name__: check for check in known}
     if unknown := set(sys.argv[1:]) - set(checks):
         sys.exit(f"tiers: there is no check {unknown.pop()}; there are {', '.join(checks)}")
     print("| check | result |\n|---|---|")

@@ -44,7 +44,7 @@ def test_a_collector_reads_every_field_of_a_gzipped_trace(tmp_path: Path) -> Non
             points.search([0.0, 0.0], k=1)
             with pytest.raises(vicinal.Error):
                 db.drop("missing/name")
-            while not any(span.status.code == Status.STATUS_CODE_ERROR for span in spans):
+            while not any(span.name == "Collections.DropCollection" for span in spans):
                 headers, batch = collector.batches.get(timeout=30)
                 size = batch.ByteSize()
                 batch.DiscardUnknownFields()
@@ -54,6 +54,8 @@ def test_a_collector_reads_every_field_of_a_gzipped_trace(tmp_path: Path) -> Non
         server.stop(None)
 
     assert batch.resource_spans[0].resource.attributes[0].value.string_value == "vicinal"
+    refused = next(span for span in spans if span.name == "Collections.DropCollection")
+    assert refused.status.code == Status.STATUS_CODE_UNSET, "it is the caller's mistake"
     search = next(span for span in spans if span.name == "Search.Search")
     attributes = {pair.key: pair.value for pair in search.attributes}
     assert attributes["db.collection.name"].string_value == "points"

@@ -86,6 +86,10 @@ const CASES: &[Case] = &[
     }),
     ("slow_store", 190, 210, |it, n| last(it, 60, |it| (it.store_trips, it.store_nanos) = (1, n * MS))),
     ("store_away", 0, 1, |it, n| it.tiers.failure = (n > 0).then(|| "refused".to_owned())),
+    ("unreadable_pack", 2, 1, |it, n| it.tiers.unreadable = vec![(CollectionId(u32::try_from(n).unwrap()), "lost".to_owned())]),
+    ("store_barred", 0, 1, |it, n| it.tiers.barrier = (n > 0).then(|| "CONFLICT".to_owned())),
+    ("uploads_fail", 0, 1, |it, n| it.tiers.upload_failure = (n > 0).then(|| "403".to_owned())),
+    ("closed_shard", 2, 1, |it, n| it.node.closed_shards = vec![(CollectionId(u32::try_from(n).unwrap()), "damaged".to_owned())]),
     ("single_searches", 999, 1_000, |it, n| {
         *client(it) = Habits { searches: 60 * n, search_nanos: 6_000 * MS, searching_nanos: 3_000 * MS, ..Habits::default() };
     }),

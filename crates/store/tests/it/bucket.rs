@@ -1,9 +1,11 @@
 //! A bucket as the store: a scripted server on loopback, and the real one of `tests/s3.sh`.
 
+mod credentials;
+mod google;
+mod scripted;
+
 use crate::{content, refused};
-use parking_lot::Mutex;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use scripted::{Scripted, http, options};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,84 +13,8 @@ use vicinal_storage::{ObjectRange, Objects, check_objects};
 use vicinal_store::{ObjectsOptions, PART_BYTES, StoreObjects};
 use vicinal_types::{Cancel, Clock as _, ErrorKind, SystemClock};
 
-/// Options with an explicit endpoint and dummy keys, and nothing of the environment.
-fn options(endpoint: &str, url: &str, secret: &str) -> ObjectsOptions {
-    let variables = [
-        ("AWS_ENDPOINT", endpoint),
-        ("AWS_ALLOW_HTTP", "true"),
-        ("AWS_REGION", "us-east-1"),
-        ("AWS_ACCESS_KEY_ID", "test"),
-        ("AWS_SECRET_ACCESS_KEY", secret),
-    ];
-    let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    ObjectsOptions { variables, patience: Duration::from_secs(60), ..ObjectsOptions::new(url) }
-}
-
-/// A server that answers by the first line of a request. It keeps silent if there is no answer.
-struct Scripted {
-    options: ObjectsOptions,
-    /// The first lines, and `closed` for each silent connection that its client has closed.
-    seen: Arc<Mutex<Vec<String>>>,
-}
-
-impl Scripted {
-    fn start(script: impl Fn(&str) -> Option<String> + Send + Sync + 'static) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let endpoint = format!("http://{}", listener.local_addr().expect("an address"));
-        let seen = Arc::<Mutex<Vec<String>>>::default();
-        let noted = Arc::clone(&seen);
-        let serve = move || {
-            std::thread::scope(|scope| {
-                for stream in listener.incoming().flatten() {
-                    scope.spawn(|| answer(stream, &script, &noted));
-                }
-            });
-        };
-        std::thread::Builder::new().spawn(serve).expect("a thread");
-        Self { options: options(&endpoint, "s3://test/prefix", "testtest"), seen }
-    }
-
-    fn open(&self) -> StoreObjects {
-        StoreObjects::open(&self.options).expect("a store")
-    }
-
-    fn count(&self, words: &str) -> usize {
-        self.seen.lock().iter().filter(|line| line.contains(words)).count()
-    }
-
-    fn sees_soon(&self, words: &str, count: usize) -> bool {
-        (0..3_000).any(|_| {
-            std::thread::park_timeout(Duration::from_millis(10));
-            self.count(words) == count
-        })
-    }
-}
-
-fn answer(stream: TcpStream, script: &impl Fn(&str) -> Option<String>, seen: &Mutex<Vec<String>>) {
-    let mut reader = BufReader::new(stream);
-    let lines = (&mut reader).lines().map_while(Result::ok);
-    let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
-    let len = head.iter().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
-    let _cut = reader.read_exact(&mut vec![0; len.unwrap_or(0)]);
-    let Some(first) = head.first() else { return };
-    seen.lock().push(first.clone());
-    if let Some(answer) = script(first) {
-        let _gone = reader.get_mut().write_all(answer.as_bytes());
-    } else {
-        let _reset = reader.read_to_end(&mut Vec::new());
-        seen.lock().push("closed".to_owned());
-    }
-}
-
 fn within(ms: u64) -> Cancel {
     Cancel::new(Arc::new(SystemClock), Some(SystemClock.now() + Duration::from_millis(ms)))
-}
-
-fn http(status: u16, body: &str) -> Option<String> {
-    let len = body.len();
-    Some(format!(
-        "HTTP/1.1 {status} X\r\nconnection: close\r\netag: \"1\"\r\ncontent-length: {len}\r\n\r\n{body}"
-    ))
 }
 
 const BEGUN: &str =

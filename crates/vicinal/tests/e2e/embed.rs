@@ -8,6 +8,8 @@ use crate::process::{Server, Setup, Starting, command_of, write_file};
 use mock::{Mock, Reply};
 use serde_json::{Value, json};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 const KEY: &str = "sk-0123456789-hush";
 
@@ -126,4 +128,36 @@ fn the_key_is_nowhere_and_neither_a_proxy_nor_a_snapshot_names_an_address() {
     let error = server.fails(&["search", "-c", "back", "--about", "cat"]);
     assert!(error.contains("has no model \"mini\"") && mock.count() == 0, "{error}");
     assert_eq!(ask(&server, "search -c back --id 1", &[])[0]["id"], 1);
+}
+
+#[test]
+fn an_import_and_a_fill_wait_for_a_provider_say_so_and_pay_once() {
+    let (directory, mock) = (tempfile::tempdir().expect("a directory"), Mock::start());
+    let server = setup(directory.path(), &mock).with("MODELS__MINI__ATTEMPTS", 1).start();
+    let file = directory.path().join("docs.csv").display().to_string();
+    let lines: String = (0..600).map(|id| format!("{id},text {id}\n")).collect();
+    write_file(file.as_ref(), format!("id,body\n{lines}"));
+    // After 100 texts it refuses ten calls, which is more than any retries.
+    let (paid, mut used, mut refusals) = (Arc::new(AtomicUsize::new(0)), 0, 0);
+    let bill = Arc::clone(&paid);
+    mock.reply(move |seen| {
+        let count = seen.texts().iter().filter(|text| *text != mock::FIXED_TEXT).count();
+        if used + count > 100 && refusals < 10 {
+            refusals += 1;
+            return Reply::raw("429 Too Many Requests\r\nretry-after-ms: 5", "");
+        }
+        (used, refusals) = (if refusals < 10 { used } else { 0 } + count, 0);
+        bill.fetch_add(count, Ordering::Relaxed);
+        Reply::Right
+    });
+    let import = ["import", "-c", "docs", "--embed", "mini", "--embed-from", "body", &file];
+    let embed = ["embed", "-c", "docs", "--column", "second", "--model", "mini", "--from", "body"];
+    for command in [import.as_slice(), &embed] {
+        let ended = server.command(command).output().expect("it starts");
+        let said = String::from_utf8_lossy(&ended.stderr);
+        assert!(ended.status.success() && said.contains("as often as needed"), "{said}");
+        assert_eq!(paid.swap(0, Ordering::Relaxed), 600);
+    }
+    let whole = "vector is not null and second is not null";
+    assert_eq!(ask(&server, "count -c docs --filter", &[whole])[0]["rows"], 600);
 }

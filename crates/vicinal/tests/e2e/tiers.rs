@@ -1,6 +1,6 @@
 //! A far collection over a directory, through the commands.
 
-use crate::process::{Server, Setup, names, write_file};
+use crate::process::{Server, Setup, names, until, write_file};
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use vicinal_client::proto::ReadOptions;
@@ -168,4 +168,60 @@ async fn a_far_collection_is_searched_shown_verified_warmed_and_brought_back() {
     bring_back(&server, directory.path());
     assert_eq!(server.run(EXACT), far);
     server.stop();
+}
+
+/// Waits until the doctor and a gauge both tell of a state, or neither does.
+#[track_caller]
+fn shows(server: &Server, (rule, gauge): (&str, &str), is_broken: bool) {
+    until(&format!("{rule} is {is_broken}"), || {
+        let told = server.command(&["doctor", "--json"]).output().expect("it starts").stdout;
+        let is_told = String::from_utf8_lossy(&told).contains(&format!("\"{rule}\""));
+        let line = format!("\nvicinal_{gauge} {}\n", u8::from(is_broken));
+        (is_told == is_broken && server.http("/metrics").1.contains(&line)).then_some(())
+    });
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "it plays the store's other users")]
+fn the_doctor_and_a_metric_name_each_broken_state() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let [store, aside, rows] = ["store", "aside", "rows.jsonl"].map(|of| directory.path().join(of));
+    std::fs::create_dir(&store).expect("a directory");
+    let setup =
+        setup(directory.path()).with("TIERING__PACK_AFTER_S", 0).with("TIERING__SWEEP_S", 1);
+    let server = setup.start();
+    write_file(&rows, "{\"id\": 1, \"vector\": [1, 0]}\n{\"id\": 2, \"vector\": [0, 1]}\n");
+    let rows = rows.display().to_string();
+    let load = |name| {
+        server.run(&["import", "-c", name, "--metric", "l2", "--tier", "far", &rows]);
+        server.run(&["flush", "-c", name]);
+    };
+
+    let (state, folder) = (("uploads_fail", "store_uploads_failing"), store.join("objects"));
+    write_file(&folder, "a file in place of the folder");
+    load("a");
+    shows(&server, state, true);
+    std::fs::remove_file(&folder).expect("a file");
+    server.run(&["flush", "-c", "a", "--wait-indexed"]);
+    shows(&server, state, false);
+
+    let (state, pack) = (("unreadable_pack", "store_unreadable_packs"), pack_in(&folder));
+    std::fs::rename(&pack, &aside).expect("a pack");
+    server.fails(&["get", "-c", "a", "1", "--columns", "vector"]);
+    shows(&server, state, true);
+    std::fs::rename(&aside, &pack).expect("a pack");
+    server.run(&["store", "verify"]);
+    shows(&server, state, false);
+
+    let state = ("store_barred", "store_barred");
+    write_file(&store.join("CONFLICT"), "");
+    shows(&server, state, true);
+    server.run(&["store", "claim"]);
+    shows(&server, state, false);
+
+    server.stop();
+    let shard = setup.data().join("groups/1");
+    let manifests = names(&shard).into_iter().filter(|name| name.starts_with("MANIFEST"));
+    manifests.for_each(|name| write_file(&shard.join(name), "damaged"));
+    shows(&setup.start(), ("closed_shard", "closed_shards"), true);
 }

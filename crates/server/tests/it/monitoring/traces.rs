@@ -7,13 +7,14 @@ use bytes::Bytes;
 use http_body::Frame;
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::Incoming;
-use hyper::server::conn::http2;
+use hyper::server::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use parking_lot::Mutex;
 use prost::Message as _;
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::net::TcpListener;
 use vicinal_api::otlp::any_value::Value;
 use vicinal_api::{otlp, v1};
@@ -26,9 +27,12 @@ fn value(attributes: &[otlp::KeyValue], key: &str) -> Option<Value> {
     attributes.iter().find(|of| of.key == key)?.value.clone()?.value
 }
 
-async fn take(spans: &Spans, request: http::Request<Incoming>) {
-    let bytes = request.into_body().collect().await.expect("a body").to_bytes();
-    for of in otlp::ExportTraceServiceRequest::decode(&bytes[5..]).expect("OTLP").resource_spans {
+async fn body_of(request: http::Request<Incoming>) -> Bytes {
+    request.into_body().collect().await.expect("a body").to_bytes()
+}
+
+fn take(spans: &Spans, batch: &[u8]) {
+    for of in otlp::ExportTraceServiceRequest::decode(batch).expect("OTLP").resource_spans {
         let node = value(&of.resource.expect("a resource").attributes, "service.instance.id");
         let Some(Value::StringValue(node)) = node else { panic!("no node") };
         let all = of.scope_spans.into_iter().flat_map(|scope| scope.spans);
@@ -44,7 +48,7 @@ async fn collector() -> (Spans, impl Fn(&mut Config) + Send + Sync + 'static) {
     let answer = hyper::service::service_fn(move |request| {
         let spans = Arc::clone(&kept);
         async move {
-            take(&spans, request).await;
+            take(&spans, &body_of(request).await[5..]);
             let ok = [(http::HeaderName::from_static("grpc-status"), 0.into())];
             let frames = [
                 Frame::data(Bytes::from_static(&[0; 5])),
@@ -150,4 +154,49 @@ async fn a_collector_that_hangs_costs_only_traces_and_the_doctor_says_so() {
     assert!(finding.cause.contains("no answer within 5 s"), "{finding:?}");
     let text = server.http("/metrics").await.1;
     assert!(text.contains("vicinal_traces_dropped_total{reason=\"collector\"}"));
+}
+
+/// Starts a collector for OTLP over HTTP, which is busy at first. Returns its URL.
+async fn busy_collector(spans: &Spans) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}/v1/traces", listener.local_addr().expect("an address"));
+    let (spans, is_busy) = (Arc::clone(spans), Arc::new(AtomicBool::new(true)));
+    let answer = hyper::service::service_fn(move |request: http::Request<Incoming>| {
+        let (spans, is_busy) = (Arc::clone(&spans), is_busy.swap(false, Ordering::Relaxed));
+        async move {
+            assert_eq!(request.uri().path(), "/v1/traces");
+            assert_eq!(request.headers()["content-type"], "application/x-protobuf");
+            let bytes = body_of(request).await;
+            if !is_busy {
+                take(&spans, &bytes);
+            }
+            http::Response::builder().status(if is_busy { 503 } else { 200 }).body(String::new())
+        }
+    });
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let builder = http1::Builder::new();
+            tokio::spawn(builder.serve_connection(TokioIo::new(stream), answer.clone()));
+        }
+    });
+    url
+}
+
+#[tokio::test]
+async fn a_batch_over_http_is_sent_again_and_the_last_one_at_a_stop() {
+    let spans = Spans::default();
+    let endpoint = busy_collector(&spans).await;
+    let server = TestServer::start_with(|config| {
+        (config.traces.endpoint, config.traces.compression) = (endpoint, TraceCompression::None);
+    })
+    .await;
+    server.create("docs").await;
+    let mut request = sampled(1, nearest(1.0, 3));
+    request.metadata_mut().insert("tracestate", "shop=7".parse().expect("a header"));
+    server.search().search(request).await.expect("no hits");
+    assert!(trace(&spans, 1).await.iter().all(|(_, span)| span.trace_state == "shop=7"));
+
+    server.search().search(sampled(2, nearest(1.0, 3))).await.expect("no hits");
+    server.running.shutdown().await;
+    assert!(spans.lock().iter().any(|(_, span)| span.trace_id == [2; 16]));
 }

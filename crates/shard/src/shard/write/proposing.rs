@@ -15,8 +15,8 @@ type Ready = Reply<(Bytes, Entered)>;
 type Trial = Option<(u64, Retrial)>;
 
 impl Shard {
-    /// Gives `then` the command to propose at the feature `level` in force, mostly before this returns. It must then be
-    /// proposed at once.
+    /// Gives `then` the command to propose at the feature `level` in force, mostly before this
+    /// returns. It must then be proposed at once.
     ///
     /// A filter that may be slow has a trial, which `cancel` ends. On a short disk a delete waits for
     /// earlier ones to be flushed. An update waits for its far values, so that a store that fails
