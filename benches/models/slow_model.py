@@ -69,7 +69,7 @@ class Client:
         """Returns the seconds from when it was due, or None if it fails or misses its row."""
         await asyncio.sleep(due - time.monotonic())
         is_ok, answer = await self.post("/docs/search", {"about": f"text {number}", "k": 10})
-        is_right = is_ok and json.loads(answer)["hits"][0]["id"] == number % ROWS
+        is_right = is_ok and int(json.loads(answer)["hits"][0]["id"]) == number % ROWS
         return time.monotonic() - due if is_right else None
 
 

@@ -21,6 +21,7 @@ class SlowStore(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects: dict[str, bytes] = {}
         self.parts: dict[str, dict[int, bytes]] = {}
+        self.creating = threading.Lock()
         self.requests = 0
         self.held_share = 0.0
         """This share of the requests is held for a minute."""
@@ -107,8 +108,10 @@ class Handler(BaseHTTPRequestHandler):
         if "partNumber" in query:
             self.server.parts[name][int(query["partNumber"][0])] = body
         elif self.headers.get("If-None-Match") == "*":
-            if self.server.objects.setdefault(name, body) is not body:
-                return self.send(412)
+            with self.server.creating:
+                exists = name in self.server.objects
+                self.server.objects.setdefault(name, body)
+            return self.send(412 if exists else 200)
         else:
             self.server.objects[name] = body
         return self.send(200)

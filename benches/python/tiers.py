@@ -35,7 +35,7 @@ from tier_stage import (
 )
 
 COLD_SEARCHES = 21
-LAGGING_SEARCHES = int(os.environ.get("LAGGING_SEARCHES", "300"))
+LAGGING_SEARCHES = 200
 NO_WARM_UP = {"tiering__warm_up": "[]"}
 
 
@@ -97,17 +97,15 @@ def lag(scratch: Path) -> None:
     store, queries = SlowStore(), wordnet("query")
     node = Node(scratch / "data", store.settings(), **NO_WARM_UP)
     load(node.start(), "far", "far")
-    for store.held_share in [0.0, 0.01]:
-        times, before = [], store.requests
-        for query in queries[:LAGGING_SEARCHES]:
-            node.stop(forget_l2=True)
-            far = node.start()["far"]
-            len(far)
-            times.append(timed(far.search, query)[0])
-        p50, p99, most = np.percentile(times, [50, 99, 100])
-        figures = f"p50 {p50:.0f} ms, p99 {p99:.0f} ms ({p99 / p50:.1f} times), at most {most:.0f} ms"
-        figures += f"; {(store.requests - before) / len(times):.1f} requests a start and search"
-        row(f"empty caches, {store.held_share:.0%} of the requests held", figures)
+    store.held_share, times = 0.01, []
+    for query in queries[:LAGGING_SEARCHES]:
+        node.stop(forget_l2=True)
+        far = node.start()["far"]
+        len(far)
+        times.append(timed(far.search, query)[0])
+    p50, p99, most = np.percentile(times, [50, 99, 100])
+    figures = f"p50 {p50:.0f} ms, p99 {p99:.0f} ms ({p99 / p50:.1f} times), at most {most:.0f} ms"
+    row("empty caches, with one request in a hundred held for a minute", figures)
 
 
 def recall(scratch: Path) -> None:
