@@ -93,7 +93,8 @@ def _kinds(part: Values) -> Iterator[str]:
         elif issubclass(of, (float, np.floating)):
             # pandas has NaN for missing texts.
             is_whole = is_array(part) and part.dtype.kind == "f"
-            if not np.isnan(part if is_whole else [it for it in part if it.__class__ is of]).all():
+            floats: Any = part if is_whole else [it for it in part if it.__class__ is of]
+            if not np.isnan(floats).all():
                 yield "float64"
         elif issubclass(of, (np.signedinteger, np.bool_, np.ndarray)):
             yield from map(_kind, itertools.islice(own, 1))
