@@ -25,20 +25,26 @@ pub fn prefetch<T>(items: &[T]) {
     let _ = items;
 }
 
-/// Prefetches the entries `at` of a table whose entries have `stride` bytes, at any alignment.
+/// Prefetches the entries `at` of a table whose entries have `stride` bytes.
 #[inline]
 pub fn prefetch_each(table: &[u8], stride: usize, at: &[u32]) {
     #[cfg(target_arch = "x86_64")]
     {
         use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
         let bytes = stride.clamp(1, LINES_MAX * LINE_BYTES);
+        // An entry begins at a whole word, so its last word lies in one line.
+        let before_last = bytes.saturating_sub(8);
         for &at in at {
             let entry = table.as_ptr().wrapping_add((at as usize).wrapping_mul(stride));
             // SAFETY: a prefetch reads nothing and faults on no address; every
             // x86-64 has the instruction.
             let ask =
                 |offset| unsafe { _mm_prefetch::<_MM_HINT_T0>(entry.wrapping_add(offset).cast()) };
-            (0..bytes).step_by(LINE_BYTES).for_each(ask);
+            let mut offset = 0;
+            while offset < before_last {
+                ask(offset);
+                offset = offset.wrapping_add(LINE_BYTES);
+            }
             ask(bytes - 1);
         }
     }

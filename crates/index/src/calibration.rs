@@ -19,7 +19,7 @@ const EFFORTS: [u32; 14] = [10, 16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512,
 
 /// Smaller efforts for a graph of records, if the first of the others reaches this recall.
 const EASY_EFFORTS: [u32; 2] = [4, 7];
-const RECALL_EASY: f32 = 0.98;
+const RECALL_EASY: f32 = 0.96;
 
 /// The efforts for a subset of the rows, where a search costs several times as much.
 const EFFORTS_AMONG: [u32; 7] = [10, 16, 32, 64, 128, 256, 512];
@@ -120,9 +120,13 @@ pub fn calibrate(
                     curve(index, vectors, queries, truth, wanted, efforts, cancel)
                 };
                 let (mut points, mut visits) = of(efforts)?;
-                let is_plain = wanted.mask.is_none() && wish.k == EFFORTS[0] as usize;
+                let is_plain = wanted.mask.is_none() && wish.k.is_multiple_of(EFFORTS[0] as usize);
                 if is_plain && matches!(index, Index::Graph(_)) && points[0].1 >= RECALL_EASY {
-                    (points, visits) = of(&[&EASY_EFFORTS, efforts].concat())?;
+                    let (easy, mut counted) = of(&EASY_EFFORTS)?;
+                    // An effort that finds enough is the last one measured.
+                    counted.resize(easy.len(), visits.first().copied().unwrap_or(0.0));
+                    points.splice(..0, easy);
+                    visits.splice(..0, counted.into_iter().filter(|visits| *visits > 0.0));
                 }
                 let queries = u32::try_from(queries.len()).unwrap_or(u32::MAX);
                 let k = u32::try_from(wish.k).unwrap_or(u32::MAX);

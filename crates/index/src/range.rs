@@ -25,7 +25,9 @@ pub(crate) fn widen<S, E>(
     let mut k = if is_bounded { search.effort.max(FIRST).min(search.k) } else { search.k };
     let mut work = Work::default();
     loop {
-        let mut found = find(&Search { k, ..*search }, scratch)?;
+        // An effort below `k` holds only for the `k` that it was measured with.
+        let effort = if is_bounded { search.effort.max(k) } else { search.effort };
+        let mut found = find(&Search { k, effort, ..*search }, scratch)?;
         work += found.work;
         let came = found.neighbors.len();
         found.cut(search.within);

@@ -128,6 +128,11 @@ impl Rivals {
         Some(*near.max(own))
     }
 
+    /// The farthest of the `count` nearest in all segments, once there are as many.
+    pub(crate) fn last_of(&self, count: usize) -> Option<Ranked> {
+        self.near.get(count.checked_sub(1)?).copied()
+    }
+
     /// Adds a result of the current walk.
     #[inline]
     pub(crate) fn add(&mut self, kernels: &Kernels, found: Ranked) {

@@ -8,7 +8,8 @@ use vicinal_types::{Bitmap, Stopped};
 pub struct Search<'a> {
     /// Neighbours wanted.
     pub k: usize,
-    /// Candidates kept while searching; at least `k` is used. FLAT ignores it.
+    /// Candidates kept while searching. FLAT ignores it. At least `k` is used, or two fifths of it by a
+    /// built graph of records if `k` is ten or more.
     pub effort: usize,
     /// The rows that may be found; all if there is no mask.
     pub allowed: Option<&'a Bitmap>,

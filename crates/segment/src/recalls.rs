@@ -43,6 +43,9 @@ struct Tally {
 const SMALL_EFFORTS: [u32; 5] = [1, 2, 3, 5, 7];
 const EFFORTS: [u32; 12] = [10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320, 512];
 
+/// The efforts below `k` that more than ten neighbours multiply too.
+const EASY_EFFORTS: [u32; 2] = [4, 7];
+
 /// Rows sampled as queries each time the row count doubles.
 const ROWS_ASKED: u32 = 256;
 
@@ -68,9 +71,10 @@ impl Recalls {
 
     /// Measures the recall of `k` neighbours, by up to `queries_max` recent queries.
     pub(crate) fn new(k: u32, queries_max: f32) -> Self {
-        let scaled = EFFORTS.map(|effort| (effort * k.max(Self::K)).div_ceil(Self::K));
-        let efforts: Vec<_> =
-            SMALL_EFFORTS.into_iter().filter(|effort| *effort >= k).chain(scaled).collect();
+        let fewer = SMALL_EFFORTS.into_iter().filter(|effort| *effort >= k);
+        let easy = EASY_EFFORTS.into_iter().filter(|_| k > Self::K);
+        let scaled = easy.chain(EFFORTS).map(|effort| (effort * k.max(Self::K)).div_ceil(Self::K));
+        let efforts: Vec<_> = fewer.chain(scaled).collect();
         let tally = Mutex::new(Tally { missed: vec![0.0; efforts.len()], ..Tally::default() });
         Self { k, efforts, queries_max, tally, curve: ArcSwapOption::empty() }
     }

@@ -37,6 +37,9 @@ pub struct PackedCodes<'a> {
     pub stride: usize,
     /// The bits of a level.
     pub bits: PackedBits,
+    /// Codes that the next call reads. They are prefetched during this one. That is faster than
+    /// asking for all at once.
+    pub ahead: &'a [u32],
 }
 
 /// A query in one or more *views*. Each code names the view that it is compared with.
@@ -115,6 +118,7 @@ pub(crate) fn keys_by(
     let PackedQuery { dim, values, views, stretch } = *query;
     let (bytes, last) = (codes.bits.bytes(dim), views.len() - 1);
     let first = &values[..dim + PACKED_SPARE_BYTES];
+    crate::prefetch_each(codes.bytes, codes.stride, codes.ahead);
     for (&at, key) in at.iter().zip(keys) {
         let code = &codes.bytes[at as usize * codes.stride..][..bytes + PACKED_TERMS_BYTES];
         let (levels, terms) = code.split_at(bytes);

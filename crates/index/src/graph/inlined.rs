@@ -21,6 +21,7 @@ mod encode;
 mod format;
 mod former;
 mod growing;
+mod hubs;
 mod islands;
 mod landmarks;
 mod links;
@@ -35,6 +36,7 @@ mod prune;
 mod query;
 mod records;
 mod regions;
+mod rehearsal;
 mod repair;
 mod shared;
 mod short;
@@ -241,7 +243,7 @@ impl Graph {
         let k = search.k.min(passing);
         let search = Search {
             k,
-            effort: search.effort.max(effort_min(k)),
+            effort: effort(search, k),
             allowed,
             allowed_count: Some(passing),
             ..*search
@@ -345,7 +347,7 @@ impl Graph {
             return self.search(vectors, target, search, scratch, cancel);
         }
         let Memory { own: scratch, pools, .. } = scratch;
-        let (effort, mut work) = (search.effort.max(effort_min(search.k)), Work::default());
+        let (effort, mut work) = (effort(search, search.k), Work::default());
         let reach = Reach { without, ..Reach::new(effort, search.k, cancel) };
         self.walk(vectors, query, reach, None, scratch, &mut work)?;
         let neighbors = self.nearest(vectors, (query, &[]), search, scratch, pools, &mut work);
@@ -469,10 +471,10 @@ impl Graph {
     }
 }
 
-/// Efforts below `k` are measured only for ten neighbours, and 4 leaves no patience. Searches for a
-/// radius or for groups raise their `k`, and count on the effort to follow.
-fn effort_min(k: usize) -> usize {
-    if k == 10 { 4 } else { k }
+/// The effort of a search for `k` rows. Two fifths of `k` leave a walk no patience. Nothing below `k`
+/// is measured for fewer than ten rows, or for shortlists.
+fn effort(search: &Search<'_>, k: usize) -> usize {
+    search.effort.max(if k >= 10 && !search.is_shortlist { k / 5 * 2 } else { k })
 }
 
 fn check(params: GraphParams) -> Result<(), IndexError> {

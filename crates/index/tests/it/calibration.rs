@@ -91,7 +91,7 @@ fn curves_among_some_rows_predict_searches_under_masks() {
     for (curve, wish) in curves.iter().zip(&wishes) {
         assert_eq!((curve.k as usize, curve.among), (wish.k, wish.among));
         assert!((1..=wish.queries).contains(&(curve.queries as usize)), "{curve:?}");
-        assert!(curve.points[0].0 >= curve.k, "{curve:?}");
+        assert!(5 * curve.points[0].0 >= 2 * curve.k, "{curve:?}");
     }
     let mut mask = Bitmap::new(8_000);
     for row in (0..8_000).filter(|row| row % 2 == 1) {

@@ -3,9 +3,10 @@
 use crate::data::{Random, build_as, clustered, exact, l2, open, pool, recall, search, store};
 use std::path::Path;
 use vicinal_index::{
-    Former, Index, IndexError, IndexParams, Known, Progress, Section, Vectors, section,
+    Calibration, Former, Index, IndexError, IndexParams, Known, Progress, Section, Vectors,
+    calibrate, section,
 };
-use vicinal_types::{Bitmap, Cancel, GraphCodes, GraphParams};
+use vicinal_types::{Among, Bitmap, Cancel, GraphCodes, GraphParams, RecallCurve};
 
 pub(crate) const COMPACT: IndexParams = IndexParams::Graph(GraphParams {
     codes: GraphCodes::Compact,
@@ -90,7 +91,11 @@ fn dense_clusters_get_finer_first_codes() {
 }
 
 /// `UPDATE=1` writes the files if they are not there. They never change.
-fn golden((name, version): (&str, u16), params: IndexParams, rows: &Vectors) -> Vec<Section> {
+pub(crate) fn golden(
+    (name, version): (&str, u16),
+    params: IndexParams,
+    rows: &Vectors,
+) -> Vec<Section> {
     let folder =
         Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/it/golden/{name}-{version}"));
     if std::env::var_os("UPDATE").is_some() && std::fs::create_dir(&folder).is_ok() {
@@ -126,8 +131,31 @@ fn an_effort_below_ten_saves_steps_among_easy_vectors() {
         whole.map(|found| found.work.expanded).sum::<u64>()
     };
     assert!(steps(4) < steps(10), "{:?}", [4, 7, 10].map(steps));
-    let of_many = |effort| search(&index, &data.0, data.1.row(0), 16, effort, None).work.expanded;
-    assert_eq!(of_many(4), of_many(16), "other k raise the effort");
+    let of_few = |effort| search(&index, &data.0, data.1.row(0), 8, effort, None).work.expanded;
+    assert_eq!(of_few(4), of_few(8), "fewer than ten rows raise the effort");
+}
+
+/// Without gleaning, rows whose first code errs outwards are lost, and this effort finds under 0.9.
+#[test]
+fn an_effort_below_a_hundred_finds_a_hundred_rows_and_is_measured() {
+    let (rows, queries) = split(128, &clustered(6_040, 128, 12, 5));
+    let index = build_as(COMPACT, &rows, 2);
+    let of = |effort| {
+        (0..QUERIES).map(|query| queries.row(query)).fold((0.0, 0), |(found, steps), query| {
+            let one = search(&index, &rows, query, 100, effort, None);
+            let recall = recall(&one.neighbors, &exact(&rows, query, 100, None), None);
+            (found + recall / f64::from(QUERIES), steps + one.work.expanded)
+        })
+    };
+    let (least, whole) = (of(40), of(100));
+    assert!(least.0 > 0.96 && 10 * least.1 < 7 * whole.1, "{least:?}, {whole:?}");
+    assert_eq!(of(1), least, "no effort is below two fifths");
+    let wish = Calibration { k: 100, among: Among::All, queries: 32 };
+    let curves = calibrate(&index, &rows, &pool(2), &[wish], 1, &Cancel::never()).expect("curves");
+    let RecallCurve { points, visits, .. } = &curves[0];
+    assert_eq!([0, 1, 2].map(|at| points[at].0), [40, 70, 100]);
+    assert!((f64::from(points[0].1) - least.0).abs() < 0.02, "{points:?}");
+    assert!(visits.len() >= 3 && visits.is_sorted(), "{visits:?}");
 }
 
 #[test]

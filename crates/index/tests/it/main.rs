@@ -14,6 +14,7 @@ mod graph;
 mod growing;
 mod growing_records;
 mod hnsw_codes;
+mod hubs;
 mod ivf;
 mod ivf_stored;
 mod known;

@@ -7,7 +7,8 @@ const VIEWS: [PackedView; 2] = [
     PackedView { base: -7.0, step: 2.0, middle: -1.0 },
 ];
 
-/// Three codes at odd addresses, the last of which names a view that is not there.
+/// Three codes at odd addresses, the last of which names a view that is not there. One of the codes
+/// that are asked for ahead is not there either.
 fn check(bits: PackedBits, dim: usize, byte: impl Fn(usize) -> u8, value: impl Fn(usize) -> u8) {
     let (len, width) = (bits.bytes(dim), bits as usize);
     let values: Vec<u8> = (0..2 * dim + PACKED_SPARE_BYTES).map(value).collect();
@@ -26,7 +27,7 @@ fn check(bits: PackedBits, dim: usize, byte: impl Fn(usize) -> u8, value: impl F
             .extend([&[0xff][..], &levels, &4.0_f32.to_le_bytes(), &factor.to_le_bytes()].concat());
     }
     let query = PackedQuery { dim, values: &values, views: &VIEWS, stretch: 1.5 };
-    let codes = PackedCodes { bytes: &bytes[1..], stride: len + 9, bits };
+    let codes = PackedCodes { bytes: &bytes[1..], stride: len + 9, bits, ahead: &[1, u32::MAX, 0] };
     for kernels in available() {
         let mut keys = [0.0; 3];
         kernels.packed_keys(&query, codes, &[2, 1, 0], &mut keys);
@@ -49,7 +50,7 @@ fn check(bits: PackedBits, dim: usize, byte: impl Fn(usize) -> u8, value: impl F
 fn packed_keys_are_exact_on_every_table() {
     let mixed = |at: usize| (at * 2_654_435_761).to_le_bytes()[2];
     for bits in [PackedBits::Two, PackedBits::Four, PackedBits::Eight] {
-        for dim in (64..=1_088).step_by(64).chain([32_768]) {
+        for dim in (64..=1_088).step_by(64).chain([1_280, 1_344, 2_624, 32_768]) {
             check(bits, dim, mixed, |at| mixed(3 * at + 1));
             check(bits, dim, |_| 0xff, |_| 0x80);
             check(bits, dim, |_| 0xff, |_| 0x7f);

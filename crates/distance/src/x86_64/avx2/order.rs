@@ -29,20 +29,22 @@ pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
     crate::scalar::order::insert_sorted(&mut numbers[..=end], number)
 }
 
-/// Eight keys at a time. The top bits of the comparison become the bits of the word.
+/// Eight keys at a time. The top bits of the comparison become the bits of the word. The last
+/// eight may overlap with those before.
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 pub(crate) fn at_most(keys: &[f32], bound: f32, words: &mut [u64]) {
-    let (blocks, rest) = keys.as_chunks::<64>();
-    let (words, last) = words.split_at_mut(blocks.len());
     let bounds = _mm256_set1_ps(bound);
-    for (block, word) in blocks.iter().zip(words) {
-        *word = 0;
-        for (at, keys) in block.as_chunks::<8>().0.iter().enumerate() {
-            // SAFETY: the array holds eight floats; this load needs no alignment.
+    for (keys, word) in keys.chunks(64).zip(words) {
+        let eight = |first: usize| {
+            let keys = &keys[first..][..8];
+            // SAFETY: the slice holds eight floats; this load needs no alignment.
             let keys = unsafe { _mm256_loadu_ps(keys.as_ptr()) };
             let mask = _mm256_movemask_ps(_mm256_cmp_ps::<_CMP_LE_OQ>(keys, bounds));
-            *word |= u64::from(mask.cast_unsigned()) << (8 * at);
+            u64::from(mask.cast_unsigned()) << first
+        };
+        match keys.len().checked_sub(8) {
+            Some(last) => *word = (0..last).step_by(8).fold(eight(last), |all, at| all | eight(at)),
+            None => crate::scalar::order::at_most(keys, bound, std::slice::from_mut(word)),
         }
     }
-    crate::scalar::order::at_most(rest, bound, last);
 }

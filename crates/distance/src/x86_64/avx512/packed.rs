@@ -7,9 +7,9 @@
 
 use super::first;
 use crate::kernels::packed::{
-    PACKED_SPARE_BYTES, PACKED_TERMS_BYTES, PackedBits, PackedCodes, PackedQuery, keys_by_bits,
-    level_max,
+    PACKED_SPARE_BYTES, PackedBits, PackedCodes, PackedQuery, keys_by_bits, level_max,
 };
+use crate::x86_64::fours;
 use std::arch::x86_64::*;
 
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
@@ -23,49 +23,21 @@ pub(super) fn packed_keys(
         _ if query.views.len() > 1 || at.len() < 4 => {
             keys_by_bits!(product, query, codes, at, keys)
         }
-        PackedBits::Two => keys_in_fours::<2>(query, codes, at, keys),
-        PackedBits::Four => keys_in_fours::<4>(query, codes, at, keys),
-        PackedBits::Eight => keys_in_fours::<8>(query, codes, at, keys),
+        PackedBits::Two => fours::keys(query, codes, at, keys, |a, b| products::<2>(a, b)),
+        PackedBits::Four => fours::keys(query, codes, at, keys, |a, b| products::<4>(a, b)),
+        PackedBits::Eight => fours::keys(query, codes, at, keys, |a, b| products::<8>(a, b)),
     }
 }
 
-/// Takes at least four codes. The last four may overlap with those before.
+#[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
-fn keys_in_fours<const BITS: usize>(
-    query: &PackedQuery<'_>,
-    codes: PackedCodes<'_>,
-    at: &[u32],
-    keys: &mut [f32],
-) {
-    let (bytes, view, all) = (query.dim * BITS / 8, query.views[0], |value| _mm_set1_ps(value));
-    for start in (0..at.len()).step_by(4) {
-        let start = start.min(at.len() - 4);
-        let (mut levels, mut terms) = ([&[][..]; 4], [0; 4]);
-        for (one, &at) in at[start..start + 4].iter().enumerate() {
-            let code = &codes.bytes[(at as usize).wrapping_mul(codes.stride)..]
-                [..bytes + PACKED_TERMS_BYTES];
-            let (own, last) = code.split_last_chunk().expect("two floats follow the levels");
-            (levels[one], terms[one]) = (own, i64::from_le_bytes(*last));
-        }
-        let [a, b, c, d] = sums::<BITS, 4>(levels, query.values);
-        let pairs =
-            |a, b| _mm512_add_epi32(_mm512_unpacklo_epi32(a, b), _mm512_unpackhi_epi32(a, b));
-        let (ab, cd) = (pairs(a, b), pairs(c, d));
-        let sum = _mm512_add_epi32(_mm512_unpacklo_epi64(ab, cd), _mm512_unpackhi_epi64(ab, cd));
-        let sum =
-            _mm256_add_epi32(_mm512_castsi512_si256(sum), _mm512_extracti64x4_epi64::<1>(sum));
-        let sum = _mm_add_epi32(_mm256_castsi256_si128(sum), _mm256_extracti128_si256::<1>(sum));
-        let product =
-            _mm_mul_ps(_mm_sub_ps(_mm_cvtepi32_ps(sum), all(view.middle)), all(view.step));
-        let low = _mm_castsi128_ps(_mm_set_epi64x(terms[1], terms[0]));
-        let high = _mm_castsi128_ps(_mm_set_epi64x(terms[3], terms[2]));
-        let (add, factor) = (_mm_shuffle_ps::<0x88>(low, high), _mm_shuffle_ps::<0xdd>(low, high));
-        let key = _mm_add_ps(all(view.base), _mm_mul_ps(all(query.stretch), add));
-        // The minimum of NaN and a number is the second.
-        let key = _mm_min_ps(_mm_add_ps(key, _mm_mul_ps(factor, product)), all(f32::INFINITY));
-        // SAFETY: the slice holds four floats; this store needs no alignment.
-        unsafe { _mm_storeu_ps(keys[start..start + 4].as_mut_ptr(), key) };
-    }
+fn products<const BITS: usize>(levels: [&[u8]; 4], values: &[u8]) -> __m128i {
+    let [a, b, c, d] = sums::<BITS, 4>(levels, values);
+    let pairs = |a, b| _mm512_add_epi32(_mm512_unpacklo_epi32(a, b), _mm512_unpackhi_epi32(a, b));
+    let (ab, cd) = (pairs(a, b), pairs(c, d));
+    let sum = _mm512_add_epi32(_mm512_unpacklo_epi64(ab, cd), _mm512_unpackhi_epi64(ab, cd));
+    let sum = _mm256_add_epi32(_mm512_castsi512_si256(sum), _mm512_extracti64x4_epi64::<1>(sum));
+    _mm_add_epi32(_mm256_castsi256_si128(sum), _mm256_extracti128_si256::<1>(sum))
 }
 
 #[inline]

@@ -142,6 +142,6 @@ impl Linked<'_> {
             (Shape::new(packer.dim(), degree(params), bits), places_of(rows, vectors.len()));
         let [codes, records] = shape.encode(&packer, (vectors, &places), &targets, cancel)?;
         let landmarks = Words::aligned(landmarks.len(), landmarks.into_iter());
-        Ok((Body::Shared(Shared { shape, packer, codes, landmarks }), records))
+        Ok((Body::Shared(Shared { shape, packer, codes, landmarks, handicap: 0.0 }), records))
     }
 }

@@ -18,7 +18,7 @@ use super::candidates::{
     CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST, NEAR_ROWS, Quota,
 };
 use super::code_scan::ScanCodes;
-use super::contrast::{self, Contrast};
+use super::contrast::Contrast;
 use super::draft::{Draft, DraftScratch};
 use super::former::{Former, Heritage};
 use super::links::Links;
@@ -28,17 +28,13 @@ use super::probes::Probes;
 use super::records::degree;
 use super::regions::Regions;
 use super::sketch::Sketch;
-use super::walk::{GraphScratch, Reach};
-use super::{Graph, landmarks, repair, twins};
+use super::{Graph, landmarks, rehearsal, repair, twins};
 use crate::graph::codes::BitCodes;
 use crate::neighbors::Ranked;
 use crate::words::Words;
-use crate::{IndexError, NearRows, OnDisk, Progress, Vectors, Work};
+use crate::{IndexError, NearRows, OnDisk, Progress, Vectors};
 use std::cell::RefCell;
 use vicinal_types::{Cancel, GraphParams, Stopped};
-
-/// The effort of the searches that measure the rows' contrast.
-const CONTRAST_EFFORT: usize = 48;
 
 /// Neighbours that are known before a build.
 pub(crate) struct Hints<'a> {
@@ -90,9 +86,13 @@ pub(super) fn build(
     let rows = vectors.len();
     let graph =
         Graph { params, rows, body, origin, contrast, records, on_disk, order, duplicates, codes };
+    let graph = rehearsal::with_handicap(graph, vectors, cancel)?;
     // Among far regions, a query's contrast would only tell which of them it is in.
-    let contrast =
-        if far.is_some() { Contrast::default() } else { usual_contrast(&graph, vectors, cancel)? };
+    let contrast = if far.is_some() {
+        Contrast::default()
+    } else {
+        rehearsal::usual_contrast(&graph, vectors, cancel)?
+    };
     Ok(Graph { contrast, ..graph })
 }
 
@@ -186,18 +186,4 @@ impl Steps<'_> {
         self.report(85);
         Ok(links)
     }
-}
-
-/// Searches for some vertices as if they were not there, and finds their usual contrast.
-fn usual_contrast(graph: &Graph, vectors: &Vectors, cancel: &Cancel) -> Result<Contrast, Stopped> {
-    let (order, mut scratch) = (graph.order.get(), GraphScratch::default());
-    let reach = Reach::new(CONTRAST_EFFORT, contrast::NEIGHBOR, cancel);
-    let step = order.len().div_ceil(contrast::SAMPLE_ROWS).max(1);
-    let mut sample = Vec::new();
-    for (vertex, &row) in (0..).zip(order).step_by(step) {
-        let (row, reach) = (vectors.row(row), Reach { without: Some(vertex), ..reach });
-        graph.walk(vectors, row, reach, None, &mut scratch, &mut Work::default())?;
-        sample.extend(graph.contrast.of_walk(&scratch.query, &mut scratch.found));
-    }
-    Ok(graph.contrast.among(&mut sample))
 }

@@ -60,7 +60,12 @@ impl Contrast {
     pub(super) fn of_walk(self, query: &Query, found: &mut [Ranked]) -> Option<f32> {
         let neighbor =
             (found.len() >= NEIGHBOR).then(|| found.select_nth_unstable(NEIGHBOR - 1))?;
-        let contrast = (query.mean_key + self.spread - neighbor.1.key()) / query.distance_to_mean();
+        self.of(query, *neighbor.1)
+    }
+
+    /// The contrast of a query with this neighbour.
+    pub(super) fn of(self, query: &Query, neighbor: Ranked) -> Option<f32> {
+        let contrast = (query.mean_key + self.spread - neighbor.key()) / query.distance_to_mean();
         contrast.is_finite().then_some(contrast)
     }
 

@@ -36,7 +36,7 @@
 //! two, 1 four, 2 eight. Its records are those of
 //! [shared codes](super::shared). Its landmarks are a word for each vertex. In place of 1-bit codes
 //! it has [`section::GRAPH_CODES`], and [`section::GRAPH_REGIONS`] with a float a dimension for each
-//! centre.
+//! centre. It may have [`section::GRAPH_HANDICAP`], one float. Without it, [hubs](super::hubs) get none.
 //!
 //! Version 4 is version 2 with [short terms](super::short). Its own vectors may be packed codes of
 //! eight bits around the mean. Rows that these cannot tell apart still get version 2.
@@ -99,6 +99,10 @@ pub(super) fn encode(graph: &Graph) -> Vec<Section> {
     if let Body::Shared(shared) = &graph.body {
         parts.push((section::GRAPH_CODES, shared.codes.clone()));
         parts.push((section::GRAPH_REGIONS, shared.packer.regions.words().bytes().clone()));
+        if shared.handicap > 0.0 {
+            let handicap = Words::from_floats(&[shared.handicap]);
+            parts.push((section::GRAPH_HANDICAP, handicap.bytes().clone()));
+        }
     }
     let Contrast { spread, usual } = graph.contrast;
     let contrast = (section::GRAPH_CONTRAST, Words::from_floats(&[spread, usual]).bytes().clone());
@@ -248,7 +252,22 @@ fn shared(
         .ok_or_else(|| damaged(section::GRAPH_REGIONS, "it has no whole centres".into()))?;
     let codes = words(section::GRAPH_CODES, read, Some(shape.code_bytes / 4 * vertices as usize))?;
     let packer = Packer::new(kind, origin, regions);
-    Ok(Body::Shared(Shared { shape, packer, codes: codes.bytes().clone(), landmarks }))
+    Ok(Body::Shared(Shared {
+        shape,
+        packer,
+        codes: codes.bytes().clone(),
+        landmarks,
+        handicap: handicap(read)?,
+    }))
+}
+
+fn handicap(read: &mut Read<'_>) -> Result<f32, IndexError> {
+    let words = match words(section::GRAPH_HANDICAP, read, Some(1)) {
+        Err(IndexError::Missing { .. }) => return Ok(0.0),
+        words => words?,
+    };
+    let handicap = words.floats().first().filter(|part| (0.0..=1.0).contains(*part));
+    handicap.copied().ok_or_else(|| damaged(section::GRAPH_HANDICAP, "it is not 0 to 1".into()))
 }
 
 fn contrast(read: &mut Read<'_>) -> Result<Contrast, IndexError> {

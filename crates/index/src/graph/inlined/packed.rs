@@ -33,6 +33,8 @@ pub(super) struct Packer {
     offsets: Vec<f32>,
     /// The inner product of that way and the mean.
     mean_dots: Vec<f32>,
+    /// The squared length of each centre.
+    squares: Vec<f32>,
 }
 
 /// The part of a row that no code holds yet.
@@ -55,6 +57,8 @@ pub(super) struct Views {
     /// For first and second codes.
     views: [Vec<PackedView>; 2],
     stretch: f32,
+    /// For each region, the part of a key that would come from the `add` of the query's own code.
+    own_adds: Vec<f32>,
 }
 
 impl Packer {
@@ -68,7 +72,8 @@ impl Packer {
             rotation.rotate(&mut way);
             offsets.append(&mut way);
         }
-        Self { kind, rotation, regions, offsets, mean_dots }
+        let squares = regions.centres().map(|centre| kernels().dot_f32(centre, centre)).collect();
+        Self { kind, rotation, regions, offsets, mean_dots, squares }
     }
 
     /// Codes all rows from their mean.
@@ -136,11 +141,14 @@ impl Packer {
     /// Prepares a rotated query for first and second codes of these bits.
     pub(super) fn prepare(&self, query: &Query, bits: [PackedBits; 2], out: &mut Views) {
         let (kernels, dim, stretch) = (kernels(), self.dim(), query.stretch);
-        let Views { values, way, views, .. } = out;
+        let Views { values, way, views, own_adds, .. } = out;
+        own_adds.clear();
         values.resize(self.offsets.len() + PACKED_SPARE_BYTES);
         views.iter_mut().for_each(Vec::clear);
-        let regions = self.offsets.chunks_exact(dim).zip(&self.mean_dots);
-        for ((offset, mean_dot), values) in regions.zip(values.bytes_mut().chunks_exact_mut(dim)) {
+        let regions = self.offsets.chunks_exact(dim).zip(self.mean_dots.iter().zip(&self.squares));
+        for ((offset, (mean_dot, square)), values) in
+            regions.zip(values.bytes_mut().chunks_exact_mut(dim))
+        {
             way.clear();
             way.extend(query.rotated().iter().zip(offset).map(|(to, from)| to - stretch * from));
             let base = if self.kind.metric() == Metric::L2 {
@@ -148,6 +156,8 @@ impl Packer {
             } else {
                 query.mean_key - kernels.dot_f32(query.rotated(), offset) - stretch * mean_dot
             };
+            let is_l2 = self.kind.metric() == Metric::L2;
+            own_adds.push(if is_l2 { base } else { base + stretch * square });
             let step = largest(way) / 127.0;
             kernels.quantise_u8(way, -128.0 * step, step.recip(), values);
             let sum = values.iter().fold(0_u32, |sum, value| sum.wrapping_add((*value).into()));
@@ -200,13 +210,34 @@ impl Views {
         let (dim, values, stretch) = (self.way.len(), self.values.bytes(), self.stretch);
         self.views.each_ref().map(|views| PackedQuery { dim, values, views, stretch })
     }
+
+    /// The key that a first code would have if its way were at right angles to the query's. Also by
+    /// how much that is less than for a row which lies as far out as the query.
+    #[inline]
+    pub(super) fn standing(&self, code: &[u8]) -> (f32, f32) {
+        let (add, region) = terms(code);
+        let (add, region) = (self.stretch * add, usize::from(region).min(self.own_adds.len() - 1));
+        (self.views[0][region].base + add, self.own_adds[region] - add)
+    }
+}
+
+/// The `add` of a code, and its region. The nearer a row is to the centre, the less is its `add`.
+#[inline]
+pub(super) fn terms(code: &[u8]) -> (f32, u8) {
+    let [a, b, c, d, region, ..] = *code.last_chunk::<PACKED_TERMS_BYTES>().expect("a whole code");
+    (f32::from_le_bytes([a, b, c, d]), region)
 }
 
 /// The key of one code.
 #[inline]
 pub(super) fn key(query: &PackedQuery<'_>, bits: PackedBits, code: &[u8]) -> f32 {
     let mut key = [0.0];
-    kernels().packed_keys(query, PackedCodes { bytes: code, stride: 0, bits }, &[0], &mut key);
+    kernels().packed_keys(
+        query,
+        PackedCodes { bytes: code, stride: 0, bits, ahead: &[] },
+        &[0],
+        &mut key,
+    );
     key[0]
 }
 

@@ -257,6 +257,17 @@ impl Pool {
         self.closed.get(self.wanted.checked_sub(1)?).copied()
     }
 
+    /// The number of results that are wanted.
+    pub(super) fn wanted(&self) -> usize {
+        self.wanted
+    }
+
+    /// The key of the farthest wanted result in this segment or any before it, once there are enough.
+    pub(super) fn answer_bound(&self) -> Option<f32> {
+        let elsewhere = self.rivals.as_ref().and_then(|rivals| rivals.last_of(self.wanted));
+        self.last_of_answer().into_iter().chain(elsewhere).min().map(Ranked::key)
+    }
+
     #[inline]
     fn is_out_of_patience(&self, next: Ranked, query: &Query) -> bool {
         let Some(last) = self.last_of_answer().filter(|last| *last < next) else { return false };

@@ -50,6 +50,8 @@ pub(super) struct Shared {
     pub(super) codes: Bytes,
     /// The vertices that walks begin at.
     pub(super) landmarks: Words,
+    /// The part of their lead that a walk takes from [hubs](super::hubs). Mostly 0.
+    pub(super) handicap: f32,
 }
 
 /// The fewest bits with which first codes steer a walk. In a dense cluster, hundreds of rows may be
@@ -118,6 +120,18 @@ impl Shared {
         <[u32]>::ref_from_bytes(&record[..self.shape.links_bytes]).expect("records are aligned")
     }
 
+    /// The second code in a record.
+    #[inline]
+    pub(super) fn second_code<'a>(&self, record: &'a [u8]) -> &'a [u8] {
+        &record[self.shape.links_bytes..]
+    }
+
+    /// The first code of a vertex.
+    #[inline]
+    pub(super) fn code(&self, vertex: u32) -> &[u8] {
+        &self.codes[vertex as usize * self.shape.code_bytes..][..self.shape.code_bytes]
+    }
+
     /// Prefetches the first codes of some vertices.
     #[inline]
     pub(super) fn ask(&self, vertices: &[u32]) {
@@ -127,15 +141,26 @@ impl Shared {
     /// Estimates the keys of some vertices by their first codes.
     #[inline]
     pub(super) fn estimate(&self, views: &Views, vertices: &[u32], keys: &mut [f32]) {
+        self.estimate_before(views, (vertices, &[]), keys);
+    }
+
+    /// The same, and meanwhile prefetches the codes of the vertices `ahead`.
+    #[inline]
+    pub(super) fn estimate_before(
+        &self,
+        views: &Views,
+        (vertices, ahead): (&[u32], &[u32]),
+        keys: &mut [f32],
+    ) {
         let Shape { bits: [bits, _], code_bytes: stride, .. } = self.shape;
-        let codes = PackedCodes { bytes: &self.codes, stride, bits };
+        let codes = PackedCodes { bytes: &self.codes, stride, bits, ahead };
         kernels().packed_keys(&views.queries()[0], codes, vertices, keys);
     }
 
     /// Corrects the estimate of a vertex by the second code in its record.
     #[inline]
     pub(super) fn refined(&self, views: &Views, estimate: f32, record: &[u8]) -> f32 {
-        let Shape { bits: [_, bits], links_bytes, .. } = self.shape;
-        (estimate + key(&views.queries()[1], bits, &record[links_bytes..])).min(f32::INFINITY)
+        let second = key(&views.queries()[1], self.shape.bits[1], self.second_code(record));
+        (estimate + second).min(f32::INFINITY)
     }
 }

@@ -3,6 +3,8 @@
 //! Every vertex that links to another gives an estimate of it. A second estimate makes up for an
 //! unlucky first one. More would let a hub, which hundreds link to, fill the list of candidates.
 
+use super::records::LANES;
+
 /// How often a vertex may become a candidate.
 const OFFERS_MAX: u64 = 2;
 
@@ -43,17 +45,23 @@ impl Visits {
     /// `new`. Damaged records may name vertices above `last`, which then stands in for them.
     #[inline]
     pub(super) fn meet(&mut self, vertices: &[u32], last: u32, new: &mut Vec<u32>) {
-        let before = new.len();
-        new.extend_from_slice(vertices);
-        let (words, out, mut count) = (&mut self.words[..], &mut new[before..], 0);
-        // Without a branch, which would be wrong every third time.
-        for vertex in vertices.iter().map(|vertex| last.min(*vertex)) {
-            let (word, bit) = (&mut words[(vertex / PER_WORD) as usize], vertex % PER_WORD * 2);
-            out[count] = vertex;
-            count += usize::from(*word >> bit & 1 == 0);
-            *word |= 1 << bit;
+        let (before, words) = (new.len(), &mut self.words[..]);
+        let place = |vertex: u32| ((vertex / PER_WORD) as usize, 1 << (vertex % PER_WORD * 2));
+        for vertices in vertices.chunks(LANES) {
+            // No branch and no store holds up these reads.
+            let unmet = vertices.iter().rev().fold(0, |unmet, vertex| {
+                let (word, bit) = place(last.min(*vertex));
+                unmet << 1 | u32::from(words[word] & bit == 0)
+            });
+            let (from, mut unmet) = (new.len(), unmet);
+            new.resize(from + unmet.count_ones() as usize, 0);
+            for out in &mut new[from..] {
+                *out = last.min(vertices[unmet.trailing_zeros() as usize]);
+                let (word, bit) = place(*out);
+                words[word] |= bit;
+                unmet &= unmet.wrapping_sub(1);
+            }
         }
-        new.truncate(before + count);
         self.met.extend_from_slice(&new[before..]);
     }
 

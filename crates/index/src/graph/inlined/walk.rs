@@ -192,6 +192,11 @@ impl GraphScratch {
         }
     }
 
+    /// The farthest of the wanted results, as the walk has ranked them.
+    pub(super) fn last_of_answer(&self) -> Option<Ranked> {
+        self.pool.last_of_answer()
+    }
+
     /// Makes a vertex a candidate.
     pub(super) fn offer(&mut self, kernels: &Kernels, key: f32, vertex: u32) {
         self.pool.offer(kernels, key, vertex);
@@ -271,24 +276,35 @@ impl<R: Records> Walk<'_, R> {
         entries.for_each(|entry| prefetch(std::slice::from_ref(entry)));
     }
 
-    /// Keeps the key of an expanded vertex.
+    /// Keeps the key of an expanded vertex. The pool ranks it by `rank`.
     #[inline]
-    fn close(&self, found: Ranked, scratch: &mut GraphScratch) {
+    fn close(&self, found: Ranked, rank: f32, scratch: &mut GraphScratch) {
         scratch.found.push(found);
-        if self.reach.passes.is_none_or(|passes| passes(found.id())) {
-            scratch.pool.close(self.kernels, found);
+        if self.passes(found.id()) {
+            scratch.pool.close(self.kernels, Ranked::new(rank, found.id()));
+        }
+    }
+
+    #[inline]
+    fn passes(&self, vertex: u32) -> bool {
+        self.reach.passes.is_none_or(|passes| passes(vertex))
+    }
+
+    /// Those of some lanes whose vertices may be results.
+    #[inline]
+    fn passing(&self, ids: &[u32], wanted: u32) -> u32 {
+        match (self.reach.passes, self.reach.sift) {
+            (None, _) => wanted,
+            (Some(_), Some(sift)) => sift(ids, wanted),
+            (Some(passes), None) => lanes_where(wanted, |at| passes(ids[at])),
         }
     }
 
     /// Offers the `wanted` lanes of up to 32 vertices with their estimates. Returns the kept ones.
     #[inline]
     fn offer(&self, (ids, keys): (&[u32], &[f32]), mut wanted: u32, pool: &mut Pool) -> u32 {
-        let mut passing = wanted;
-        if let Some(passes) = self.reach.passes {
-            passing = match self.reach.sift {
-                Some(sift) => sift(ids, wanted),
-                None => lanes_where(wanted, |at| passes(ids[at])),
-            };
+        let passing = self.passing(ids, wanted);
+        if self.reach.passes.is_some() {
             // Under a strict filter most of these lanes are neither results nor near.
             wanted &= passing | self.at_most(keys, pool.others_bound());
         }

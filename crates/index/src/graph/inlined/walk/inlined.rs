@@ -42,7 +42,7 @@ impl<R: Records> Walk<'_, R> {
         landmarks: &Landmarks,
         scratch: &mut GraphScratch,
     ) {
-        let passes = |vertex| self.reach.passes.is_none_or(|passes| passes(vertex));
+        let passes = |vertex| self.passes(vertex);
         let mut seeds = landmarks.nearest(self.kernels, &scratch.query, passes);
         // A walk that leaves out the only landmark of a small graph begins at another vertex.
         if self.reach.without == Some(seeds[0].1) && seeds[1].0 == f32::INFINITY {
@@ -109,7 +109,7 @@ impl<R: Records> Walk<'_, R> {
             Some(comparer) => comparer.key(&scratch.stored, own),
             None => packed::key(&scratch.views.queries()[0], PackedBits::Eight, own),
         };
-        self.close(Ranked::new(key, vertex), scratch);
+        self.close(Ranked::new(key, vertex), key, scratch);
         let answer = scratch.pool.last_of_answer().map_or(f32::NEG_INFINITY, Ranked::key);
         let distance = scratch.query.squared_distance(key).sqrt();
         let caution = (CAUTION_PER_BLOCK * blocks as f32 - CAUTION_OF_NONE) * distance;

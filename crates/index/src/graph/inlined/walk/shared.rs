@@ -2,16 +2,31 @@
 //!
 //! Tricks:
 //! 1. A vertex has one code, so it is estimated once, when the walk first meets it.
-//! 2. The codes of all new neighbours are asked for together, and read one step later.
+//! 2. The codes of new neighbours are asked for bit by bit while those of the last step are read.
+//! 3. Vertices whose estimate was just too far are *gleaned* at the end. That reads their second
+//!    code but no neighbours, which costs a tenth of a step.
 
-use super::{Contiguous, GraphScratch, Records, Walk};
+use super::{Contiguous, GraphScratch, Records, Walk, lanes};
 use crate::Work;
+use crate::graph::inlined::hubs::handicapped;
 use crate::graph::inlined::landmarks::Seeds;
 use crate::graph::inlined::records::LANES;
 use crate::graph::inlined::shared::Shared;
 use crate::neighbors::Ranked;
-use vicinal_distance::prefetch_far;
+use std::ops::Range;
+use vicinal_distance::{prefetch, prefetch_pages};
 use vicinal_types::Stopped;
+
+/// The new neighbours whose codes are asked for before and after those of the last step are read.
+/// Memory is then kept busy during the rest of a step.
+const ASKED_EARLY: usize = 4;
+const ASKED_LATE: usize = 6;
+
+/// Vertices are gleaned up to so many standard errors of first codes beyond the answer.
+const GLEANED_ERRORS: f32 = 1.5;
+
+/// A vertex is gleaned once the records of so many others have been asked for.
+const GLEANED_AHEAD: usize = 4;
 
 impl Walk<'_, Contiguous<'_>> {
     /// Walks from the nearest landmarks and leaves the results in the scratch.
@@ -23,30 +38,42 @@ impl Walk<'_, Contiguous<'_>> {
     ) -> Result<(), Stopped> {
         let last = u32::try_from(self.vertices.saturating_sub(1)).expect("vertices fit 32 bits");
         self.seed(shared, last, scratch);
+        let mut squared_errors = 0.0;
         let ended = self.run(scratch, work, |candidate, next, scratch| {
+            next.inspect(|next| prefetch(self.records.record(*next)));
             let (record, before) = (self.records.record(candidate.id()), scratch.met.len());
             scratch.visits.meet(shared.links(record), last, &mut scratch.met);
-            shared.ask(&scratch.met[before..]);
+            let all = scratch.met.len();
+            // The last step reads its own neighbours too.
+            let (to, early) =
+                if next.is_some() { (before, all.min(before + ASKED_EARLY)) } else { (all, all) };
+            let late = all.saturating_sub(ASKED_LATE).max(early);
+            shared.ask(&scratch.met[before..early]);
             if !self.reach.sifted.is_empty() {
                 self.ask_sifted(&scratch.met[before..]);
             }
-            next.inspect(|next| prefetch_far(self.records.record(*next)));
-            let key = shared.refined(&scratch.views, candidate.key(), record);
             let (width, bound) = (scratch.pool.width(), scratch.pool.bound());
-            self.close(Ranked::new(key, candidate.id()), scratch);
+            squared_errors += self.refine(shared, candidate, record, scratch).powi(2);
+            let from = scratch.estimates.len();
             if scratch.pool.width() > width {
-                self.offer_again(bound, scratch);
+                // No step would offer the vertices beyond the former bound again.
+                self.offer_met(shared, 0..from, bound, scratch);
             }
-            let GraphScratch { met, estimates, pool, views, .. } = scratch;
-            let from = estimates.len();
-            let to = if next.is_some() { before } else { met.len() };
+            let GraphScratch { met, estimates, views, .. } = scratch;
             estimates.resize(to, 0.0);
-            shared.estimate(views, &met[from..to], &mut estimates[from..]);
-            for (ids, keys) in met[from..to].chunks(LANES).zip(estimates[from..].chunks(LANES)) {
-                self.offer((ids, keys), self.at_most(keys, pool.bound()), pool);
-            }
+            shared.estimate_before(
+                views,
+                (&met[from..to], &met[early..late]),
+                &mut estimates[from..],
+            );
+            shared.ask(&met[late..]);
+            self.offer_met(shared, from..to, f32::NEG_INFINITY, scratch);
         });
         work.estimates += scratch.estimates.len() as u64;
+        if !scratch.has_given_up {
+            let error = (squared_errors / scratch.found.len() as f32).sqrt();
+            work.estimates += self.glean(shared, GLEANED_ERRORS * error, scratch) as u64;
+        }
         ended
     }
 
@@ -54,32 +81,108 @@ impl Walk<'_, Contiguous<'_>> {
     fn seed(&self, shared: &Shared, last: u32, scratch: &mut GraphScratch) {
         let GraphScratch { met, estimates, pool, views, visits, .. } = scratch;
         let (landmarks, mut seeds) = (shared.landmarks.get(), Seeds::default());
+        met.clear();
+        if shared.handicap > 0.0 {
+            // Some of them are hubs, which the walk may not meet again.
+            visits.meet(landmarks, last, met);
+            estimates.resize(met.len(), 0.0);
+            shared.estimate(views, met, estimates);
+            return self.offer_met(shared, 0..met.len(), f32::NEG_INFINITY, scratch);
+        }
         estimates.resize(landmarks.len(), 0.0);
         shared.estimate(views, landmarks, estimates);
-        let passes = |vertex| self.reach.passes.is_none_or(|passes| passes(vertex));
-        landmarks
-            .iter()
-            .zip(&*estimates)
-            .for_each(|(vertex, key)| seeds.offer(*key, *vertex, passes));
-        met.clear();
+        for (vertex, key) in landmarks.iter().zip(&*estimates) {
+            seeds.offer(*key, *vertex, |vertex| self.passes(vertex));
+        }
         estimates.clear();
         for (key, vertex) in seeds.0.into_iter().filter(|seed| seed.0 < f32::INFINITY) {
             visits.meet(&[vertex], last, met);
             estimates.resize(met.len(), key);
+            prefetch(self.records.record(vertex));
             pool.offer(self.kernels, key, vertex);
         }
     }
 
-    /// Offers the vertices beyond an earlier bound to a pool that has grown. No step would.
-    #[cold]
-    fn offer_again(
+    /// Closes a candidate with the help of its second code. Returns the error of its first.
+    #[inline]
+    fn refine(
         &self,
-        bound: f32,
-        GraphScratch { met, estimates, pool, .. }: &mut GraphScratch,
+        shared: &Shared,
+        candidate: Ranked,
+        record: &[u8],
+        scratch: &mut GraphScratch,
+    ) -> f32 {
+        let (GraphScratch { query, views, .. }, vertex) = (&*scratch, candidate.id());
+        let mut estimate = [candidate.key()];
+        if shared.handicap > 0.0 {
+            shared.estimate(views, &[vertex], &mut estimate);
+        }
+        let key = shared.refined(views, estimate[0], record);
+        let rank = if shared.handicap > 0.0 {
+            handicapped(shared.handicap, (query, views), shared.code(vertex), key)
+        } else {
+            key
+        };
+        self.close(Ranked::new(key, vertex), rank, scratch);
+        key - estimate[0]
+    }
+
+    /// Offers some of the vertices that were met, if the pool would rank them `above` a key.
+    #[inline]
+    fn offer_met(
+        &self,
+        shared: &Shared,
+        some: Range<usize>,
+        above: f32,
+        scratch: &mut GraphScratch,
     ) {
-        for (ids, keys) in met.chunks(LANES).zip(estimates.chunks(LANES)).rev() {
-            let wanted = self.at_most(keys, pool.bound()) & !self.at_most(keys, bound);
+        let GraphScratch { met, estimates, pool, query, views, .. } = scratch;
+        for (ids, mut keys) in met[some.clone()].chunks(LANES).zip(estimates[some].chunks(LANES)) {
+            let (mut wanted, mut ranks) =
+                (self.at_most(keys, pool.bound()), [f32::INFINITY; LANES]);
+            if shared.handicap > 0.0 {
+                for lane in lanes(wanted) {
+                    let code = shared.code(ids[lane]);
+                    ranks[lane] = handicapped(shared.handicap, (query, views), code, keys[lane]);
+                }
+                keys = &ranks[..ids.len()];
+                wanted &= self.at_most(keys, pool.bound());
+            }
+            if above > f32::NEG_INFINITY {
+                wanted &= !self.at_most(keys, above);
+            }
             self.offer((ids, keys), wanted, pool);
         }
+    }
+
+    /// Adds the vertices to the results that were met but not expanded, and whose estimate is within
+    /// a margin of the answer. Returns their number.
+    fn glean(&self, shared: &Shared, margin: f32, scratch: &mut GraphScratch) -> usize {
+        let GraphScratch { met, estimates, pool, views, visits, found, .. } = scratch;
+        let Some(mut bound) = pool.answer_bound() else { return 0 };
+        if shared.handicap > 0.0 {
+            found.retain(|found| self.passes(found.id()));
+            if found.len() >= pool.wanted() {
+                bound = bound.min(found.select_nth_unstable(pool.wanted() - 1).1.key());
+            }
+        }
+        let before = found.len();
+        for (ids, keys) in met.chunks(LANES).zip(estimates.chunks(LANES)) {
+            let near = self.passing(ids, self.at_most(keys, bound + margin));
+            let open = lanes(near).filter(|&lane| visits.expand(ids[lane]));
+            found.extend(open.map(|lane| Ranked::new(keys[lane], ids[lane])));
+        }
+        let (gleaned, record) = (&mut found[before..], |of: &Ranked| self.records.record(of.id()));
+        if self.is_on_disk {
+            gleaned.iter().for_each(|of| prefetch_pages(record(of)));
+        }
+        let ask = |of: &Ranked| prefetch(shared.second_code(record(of)));
+        gleaned.iter().take(GLEANED_AHEAD).for_each(ask);
+        for at in 0..gleaned.len() {
+            gleaned.get(at + GLEANED_AHEAD).inspect(|ahead| ask(ahead));
+            let key = shared.refined(views, gleaned[at].key(), record(&gleaned[at]));
+            gleaned[at] = Ranked::new(key, gleaned[at].id());
+        }
+        gleaned.len()
     }
 }
