@@ -11,4 +11,4 @@ set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 tools=$("$tree/deploy/python-env.sh" python-multi "$tree/benches/multi/requirements.txt")
 program=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/dist/vicinal}
-"$tools/bin/python" -u "$tree/benches/multi/max_sim.py" "$program" "$@"
+PYTHONPATH=$tree/benches/vectors "$tools/bin/python" -Bu "$tree/benches/multi/max_sim.py" "$program" "$@"

@@ -9,7 +9,7 @@
 # DIR keeps the Python packages, the sets and the results. All of it takes hours on two cores,
 # most of them for the peers' indexes of sift1m. Run nothing else meanwhile.
 #
-# FOLDER has sift1m and wordnet384. The set xlmr comes from huggingface.co. VICINAL names the
+# FOLDER has sift1m, wordnet384 and SciFact. Models come from huggingface.co. VICINAL names the
 # program, and OLD another one that is measured in turn with it. PG_BIN names the folder with
 # initdb and pg_ctl of a PostgreSQL that has pgvector. Milvus gets a network of its own by `unshare`.
 set -euo pipefail

@@ -14,10 +14,8 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import pyarrow.parquet as pq
+from tokens import embedded, texts
 
-MODEL = "Xenova/all-MiniLM-L6-v2"
-TOKENS_MAX = 256
 BATCH_ROWS = 32
 SETTINGS = {
     "VICINAL_SERVER__ADDRESS": "127.0.0.1:0",
@@ -40,34 +38,12 @@ CASES: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
 ]
 
 
-def embedded(texts: list[str]) -> list[Any]:
-    import onnxruntime
-    from huggingface_hub import hf_hub_download
-    from tokenizers import Tokenizer
-
-    tokenizer = Tokenizer.from_file(hf_hub_download(MODEL, "tokenizer.json"))
-    tokenizer.truncation = tokenizer.padding = None
-    compiled = tokenizer.compile()
-    onnxruntime.disable_telemetry_events()
-    session = onnxruntime.InferenceSession(hf_hub_download(MODEL, "onnx/model.onnx"))
-
-    def of_text(text: str) -> Any:
-        *tokens, last = compiled.encode(text).ids
-        ids = np.array([[*tokens[: TOKENS_MAX - 1], last]], np.int64)
-        inputs = {"input_ids": ids, "attention_mask": ids * 0 + 1, "token_type_ids": ids * 0}
-        vectors = session.run(None, inputs)[0][0]
-        return (vectors / np.linalg.norm(vectors, axis=1, keepdims=True)).astype(np.float16)
-
-    return [of_text(text) for text in texts]
-
-
 def lists(prefix: str, part: str, count: int) -> list[Any]:
     """The vectors of the first documents or queries."""
-    rows = pq.read_table(f"{prefix}.{part}.parquet").to_pylist()
-    rows = [row for row in rows if row.get("split", "test") == "test"][:count]
+    rows = texts(prefix, part)[:count]
     tokens, counts = (Path(f"{prefix}.{part}.{name}.npy") for name in ["tokens", "counts"])
     if not counts.exists() or len(np.load(counts)) < len(rows):
-        made = embedded([f"{row.get('title', '')} {row['text']}".strip() for row in rows])
+        made = embedded(rows)
         np.save(tokens, np.concatenate(made))
         np.save(counts, [len(vectors) for vectors in made])
     return list(np.split(np.load(tokens), np.cumsum(np.load(counts)))[: len(rows)])

@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
-from sets import SETS, Array, K, unit
+from sets import SETS, Array, unit
 
+K = 10
 CELL_ROWS = 250
 BLOCK_ROWS = 50_000
 # Queries with known answers. The rate is measured with a block of others, which no cache holds.

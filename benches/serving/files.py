@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
-from rows import KINDS, Kind, Mask, Rows, Values, draw, truths
+from rows import KINDS, Floats, Kind, Mask, Rows, Values, draw, truths
 
 # Rows that are held out: queries to warm up with, and as many to measure with.
 QUERIES = 2_000
@@ -15,6 +15,7 @@ JUDGED, JUDGED_FILTERED = 1_000, 300
 # The values of a filter. A round has fewer requests.
 VALUES = 30_000
 METRICS = {"sift1m": "l2", "wordnet384": "cosine", "xlmr": "cosine"}
+METRICS |= {"xlmr250k": "cosine", "tokens600k": "cosine"}
 
 
 @dataclass(frozen=True)
@@ -45,21 +46,32 @@ class Files:
     def truth(self, kind: Kind, state: str) -> Path:
         return self.folder / f"{kind.name}.{state}.truth.npy"
 
-    def make(self) -> None:
-        """Makes the files, unless they are there."""
+    def make_vectors(self) -> None:
+        """Makes the queries and the vectors of the rows, unless they are there."""
         from sets import SETS
 
-        if self.truth(KINDS[-1], "growing").exists():
+        if (self.folder / "growing.npy").exists():
             return
         self.folder.mkdir(parents=True, exist_ok=True)
         vectors = SETS[self.folder.name].make()[0].astype(np.float32)
         vectors = vectors[np.random.default_rng(41).permutation(len(vectors))]
-        warm, queries, base = np.split(vectors, [QUERIES, 2 * QUERIES])
-        np.save(self.folder / "warm.npy", warm)
-        np.save(self.folder / "queries.npy", queries)
+        ends = [QUERIES, 2 * QUERIES, len(vectors) - (len(vectors) - 2 * QUERIES) // 20]
+        for name, some in zip(
+            ["warm", "queries", "sealed", "growing"], np.split(vectors, ends), strict=True
+        ):
+            np.save(self.folder / f"{name}.npy", some)
+
+    def vectors(self) -> Floats:
+        return np.concatenate([np.load(self.folder / f"{of}.npy") for of in ["sealed", "growing"]])
+
+    def make(self) -> None:
+        """Makes all files, unless they are there."""
+        if self.truth(KINDS[-1], "growing").exists():
+            return
+        self.make_vectors()
+        base, queries = self.vectors(), np.load(self.folder / "queries.npy")
         rows, sealed = Rows(len(base)), len(base) - len(base) // 20
         for state, some in [("sealed", range(sealed)), ("growing", range(sealed, len(base)))]:
-            np.save(self.folder / f"{state}.npy", base[some.start : some.stop])
             rows.write(self.folder / f"{state}.parquet", some)
         masks = [self.write_values(kind, rows) for kind in KINDS]
         for state, count in [("sealed", sealed), ("growing", len(base))]:

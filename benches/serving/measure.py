@@ -62,7 +62,7 @@ class Run:
         head(f"{self.name}: the load", "program", "s until indexed", "CPU s until merged")
         for server, name in zip(self.servers, ["VICINAL", "OLD"], strict=False):
             say(f"loading {self.name} into {name}")
-            row(name, *(f"{seconds:.0f}" for seconds in server.load()))
+            row(name, *(f"{seconds:.0f}" for seconds in server.load(server.import_words("sealed"))))
 
     def plain(self) -> None:
         """Without filters, in turn with the other program."""

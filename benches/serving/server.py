@@ -6,6 +6,8 @@ import random
 import shutil
 import subprocess
 import time
+import urllib.request
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -23,22 +25,37 @@ class Server:
     def __init__(self, program: str, client: str, files: Files, name: str) -> None:
         self.program, self.client, self.files = program, client, files
         self.folder, port = files.folder / name, random.randrange(20_000, 30_000, 2)
+        self.http_address = f"127.0.0.1:{port + 1}"
         self.settings = {k: v for k, v in os.environ.items() if not k.startswith("VICINAL_")}
         self.settings |= {
             "VICINAL_ADDRESS": f"127.0.0.1:{port}",
             "VICINAL_SERVER__ADDRESS": f"127.0.0.1:{port}",
-            "VICINAL_HTTP__ADDRESS": f"127.0.0.1:{port + 1}",
+            "VICINAL_HTTP__ADDRESS": self.http_address,
             "VICINAL_STORAGE__DIRECTORY": str(self.folder),
         }
         shutil.rmtree(self.folder, ignore_errors=True)
-        with self.folder.with_suffix(".log").open("wb") as log:
-            line = [program, "serve"]
+        self.start()
+
+    def start(self) -> None:
+        with self.folder.with_suffix(".log").open("ab") as log:
+            line = [self.program, "serve"]
             self.process = subprocess.Popen(line, env=self.settings, stdout=log, stderr=log)
-        line = [program, "stats"]
-        while subprocess.run(line, env=self.settings, capture_output=True, check=False).returncode:
+        while not self.is_ready():
             if self.process.poll() is not None:
-                raise SystemExit(f"{program} did not start: see {self.folder}.log")
+                raise SystemExit(f"{self.program} did not start: see {self.folder}.log")
             time.sleep(0.1)
+
+    def is_ready(self) -> bool:
+        try:
+            urllib.request.urlopen(f"http://{self.http_address}/readyz").close()
+        except OSError:
+            return False
+        return True
+
+    def restart(self) -> None:
+        self.process.terminate()
+        self.process.wait()
+        self.start()
 
     def close(self) -> None:
         self.process.kill()
@@ -56,10 +73,10 @@ class Server:
         words = ["import", "-c", "rows", "--metric", self.files.metric, "--type", "meta=json"]
         return [*words, "--columns", f"{rows}.parquet", f"{rows}.npy"]
 
-    def load(self) -> tuple[float, float]:
+    def load(self, words: Sequence[object]) -> tuple[float, float]:
         """Returns the seconds until all rows are indexed, and the CPU seconds until it is idle."""
         began = time.monotonic()
-        self.run(self.program, *self.import_words("sealed"), "--wait-indexed")
+        self.run(self.program, *words, "--wait-indexed")
         seconds = time.monotonic() - began
         cpu_us, quiet = self.cpu_us(), 0
         while quiet < QUIET_SECONDS:

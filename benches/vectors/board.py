@@ -7,12 +7,15 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import memory
 import peers
 import sets
 import table
+import turns
+import vertices
 
 EFFORTS = [10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320, 500, 800]
 PROBES = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512]
@@ -46,22 +49,22 @@ def measure_peer(board: Path, name: str, peer: str) -> None:
     # Peers print their progress, which is no part of the tables.
     os.dup2(2, 1)
     lines = ""
-    for line in peers.measure(
-        peer, board / name, built(board, name), sets.SETS[name].metric, EFFORTS
-    ):
+    measure = peers.prepare(peer, board / name, built(board, name), sets.SETS[name].metric)
+    for line in (measure(10, effort) for effort in EFFORTS) if measure else ():
         lines += json.dumps(line) + "\n"
         if line["recall"] >= table.RECALLS[-1]:
             break
     keep(board / name / f"{peer}.jsonl", lines)
 
 
-def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
+def bench(board: Path, name: str, column: str, vicinal: str, changes: dict[str, object]) -> str:
+    """Runs `vicinal bench ann` for a column, with some options changed."""
     folder, index = board / name, table.OURS.get(column, "HNSW")
     program, saved = vicinal, built(board, name)
     if column == table.OLD:
         program, index, saved = os.environ["OLD"], "AUTO", saved / column
         saved.mkdir(exist_ok=True)
-    efforts = [4, 7, *EFFORTS] if column in FAST else EFFORTS
+    efforts = [4, 7, *EFFORTS] if column in (*FAST, table.OLD) else EFFORTS
     options = {
         "base": folder / "base.npy",
         "query": folder / "query.npy",
@@ -76,16 +79,36 @@ def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
         "save": saved,
         "load": saved,
     }
-    if column == "AUTO":
-        options["min-recall"] = table.ASKED
     if column in table.FILTERS:
         del options["truth"]
-    flags = [f"--{flag}={value}" for flag, value in options.items()]
+    flags = [f"--{flag}={value}" for flag, value in (options | changes).items()]
     flags += table.FILTERS.get(column, [])
-    keep(
-        folder / f"{column}.jsonl",
-        subprocess.check_output([program, "bench", "ann", "--json", *flags], text=True),
-    )
+    return subprocess.check_output([program, "bench", "ann", "--json", *flags], text=True)
+
+
+def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
+    asked: dict[str, object] = {"min-recall": table.ASKED} if column == "AUTO" else {}
+    keep(board / name / f"{column}.jsonl", bench(board, name, column, vicinal, asked))
+
+
+def take_turns(board: Path, name: str, vicinal: str, rounds: int) -> None:
+    """AUTO, the other release and the peer that was fastest by itself."""
+    os.dup2(2, 1)
+
+    def ours(column: str, k: int, efforts: list[int]) -> list[table.Line]:
+        listed = ",".join(map(str, efforts))
+        changes = {"k": k, "effort": listed, "until-recall": table.ASKED, "passes": 2}
+        return list(map(json.loads, bench(board, name, column, vicinal, changes).splitlines()))
+
+    columns = ["AUTO", *([table.OLD] if "OLD" in os.environ else [])]
+    sides: dict[str, turns.Side] = {column: partial(ours, column) for column in columns}
+    rates = {of: table.best_rate(board, name, [of], table.ASKED) for of in peers.PEERS}
+    peer = max(rates, key=lambda of: rates[of])
+    metric = sets.SETS[name].metric
+    if rates[peer] and (measure := peers.prepare(peer, board / name, built(board, name), metric)):
+        sides[peer] = lambda k, efforts: (measure(k, max(effort, k)) for effort in efforts)
+    lines = turns.measure(sides, [4, 7, *EFFORTS], rounds)
+    keep(board / name / "turns.jsonl", "".join(json.dumps(line) + "\n" for line in lines))
 
 
 def alone(what: str, work: Callable[..., None], *arguments: object) -> bool:
@@ -108,6 +131,8 @@ def main() -> int:
     parser.add_argument("--sets", nargs="+", choices=sets.SETS, default=list(sets.SETS))
     parser.add_argument("--half", choices=["A", "B"])
     parser.add_argument("--only", nargs="*", choices=columns, default=columns)
+    parser.add_argument("--rounds", type=int, default=15, help="of taking turns; 0 for none")
+    parser.add_argument("--keep-vertices", action="store_true", help="as the limits from now on")
     args = parser.parse_args()
     names = [name for name in args.sets if args.half in (None, sets.SETS[name].half)]
     is_whole = True
@@ -128,7 +153,12 @@ def main() -> int:
                 is_whole &= alone(
                     f"{name}, {column}", measure_ours, args.board, name, column, args.vicinal
                 )
+        if args.only and args.rounds and not (folder / "turns.jsonl").exists():
+            words = (args.board, name, args.vicinal, args.rounds)
+            is_whole &= alone(f"{name}, in turns", take_turns, *words)
     table.show(args.board, names)
+    turns.show(args.board, names)
+    is_whole &= vertices.check(args.board, names, args.keep_vertices)
     table.show_halves(args.board, {name: sets.SETS[name].half for name in names})
     table.show_filters(args.board, names)
     memory.show(args.board, names)

@@ -3,15 +3,17 @@
 import os
 import shutil
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from sets import Array, K
+from sets import Array
 
-# Takes all queries in one call and an effort, and returns rows.
-Search = Callable[[Array, int], Array]
+# Takes all queries in one call, k and an effort, and returns rows.
+Search = Callable[[Array, int, int], Array]
+# Takes k and an effort, and returns what was measured.
+Measure = Callable[[int, int], dict[str, Any]]
 
 PASSES = 7
 CORES = len(os.sched_getaffinity(0))
@@ -34,9 +36,9 @@ def hnswlib(base: Array, metric: str, path: Path) -> Search:
         index.add_items(base, num_threads=CORES)
         keep(index.save_index, path)
 
-    def search(queries: Array, effort: int) -> Array:
+    def search(queries: Array, k: int, effort: int) -> Array:
         index.set_ef(effort)
-        return index.knn_query(queries, K, num_threads=1)[0]
+        return index.knn_query(queries, k, num_threads=1)[0]
 
     return search
 
@@ -51,10 +53,10 @@ def glass(base: Array, metric: str, path: Path) -> Search:
     set_num_threads(1)
     searcher.optimize(1)
 
-    def search(queries: Array, effort: int) -> Array:
+    def search(queries: Array, k: int, effort: int) -> Array:
         searcher.set_ef(effort)
-        found = searcher.batch_search(queries, K, 1)
-        return np.reshape(found[0] if isinstance(found, tuple) else found, (-1, K))
+        found = searcher.batch_search(queries, k, 1)
+        return np.reshape(found[0] if isinstance(found, tuple) else found, (-1, k))
 
     return search
 
@@ -68,7 +70,7 @@ def symphony(base: Array, metric: str, path: Path) -> Search:
         index = SymqgIndex(base.shape[1], metric=metric)
         index.add(base, num_threads=CORES)
         keep(index.save, path)
-    return lambda queries, effort: index.search(queries, K, effort, num_threads=1)[0]
+    return lambda queries, k, effort: index.search(queries, k, effort, num_threads=1)[0]
 
 
 def qdrant(base: Array, metric: str, path: Path) -> Search:
@@ -92,11 +94,11 @@ def qdrant(base: Array, metric: str, path: Path) -> Search:
     # All passes have the same queries, so only the first pays for converting them.
     asked: list[Any] = []
 
-    def search(queries: Array, effort: int) -> Array:
+    def search(queries: Array, k: int, effort: int) -> Array:
         asked[:] = asked or [q.Query.Nearest(query) for query in queries.tolist()]
         params = q.SearchParams(hnsw_ef=effort, quantization=rescoring)
-        answers = (shard.search(q.SearchRequest(query, K, params=params)) for query in asked)
-        return [[point.id for point in of] + [-1] * (K - len(of)) for of in answers]
+        answers = (shard.search(q.SearchRequest(query, k, params=params)) for query in asked)
+        return [[point.id for point in of] + [-1] * (k - len(of)) for of in answers]
 
     return search
 
@@ -120,32 +122,36 @@ def walked_bytes(name: str, path: Path, base: Array) -> int:
     return path.stat().st_size + (int(base.size) if name == "glass" else 0)
 
 
-def measure(
-    name: str, folder: Path, built: Path, metric: str, efforts: list[int]
-) -> Iterator[dict[str, Any]]:
-    """Recall and the best rate of some passes, at each effort. Cosine sets have unit length."""
+def prepare(name: str, folder: Path, built: Path, metric: str) -> Measure | None:
+    """Builds or opens a peer's index, if it takes the set. Cosine sets have unit length."""
     base, queries, truth = (
         np.load(folder / f"{part}.npy") for part in ("base", "query", "query.truth")
     )
     is_by_l2 = name.endswith("-L2")
     is_too_short = name.startswith("SymphonyQG") and base.shape[1] < 64
     if is_too_short or is_by_l2 and not np.allclose(np.linalg.norm(base, axis=1), 1, atol=1e-3):
-        return
+        return None
     search = PEERS[name](base, "l2" if metric == "l2" or is_by_l2 else "ip", built / name)
 
     def keys(rows: Array) -> Array:
-        vectors, asked = base[rows].astype("f8"), queries[:, None]
-        return ((vectors - asked) ** 2 if metric == "l2" else -vectors * asked).sum(2)
+        def of(query: Array, rows: Array) -> Array:
+            vectors = base[rows].astype("f8")
+            return ((vectors - query) ** 2).sum(1) if metric == "l2" else -vectors @ query
 
-    bound, size = keys(truth[:, -1:]), walked_bytes(name, built / name, base)
-    for effort in efforts:
+        return np.array(list(map(of, queries, rows)))
+
+    def measure(k: int, effort: int) -> dict[str, Any]:
+        """The recall, and the best rate of some passes."""
+        bound, size = keys(truth[:, k - 1 : k]), walked_bytes(name, built / name, base)
         seconds: list[float] = []
         while len(seconds) < PASSES and sum(seconds) < 0.7:
             began = time.perf_counter()
-            found = search(queries, effort)
+            found = search(queries, k, effort)
             seconds.append(time.perf_counter() - began)
         rows = np.sort(np.asarray(found).astype("i8"), axis=1)
         counts = (rows >= 0) & (rows < len(base)) & (np.diff(rows, axis=1, prepend=-1) != 0)
         hits = counts & (keys(rows * counts) <= bound + 1e-7 * abs(bound))
         rate = len(queries) / min(seconds)
-        yield {"ef": effort, "recall": float(hits.mean()), "qps": rate, "index_bytes": size}
+        return {"ef": effort, "recall": float(hits.mean()), "qps": rate, "index_bytes": size}
+
+    return measure

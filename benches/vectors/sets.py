@@ -10,13 +10,15 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import tokens
 
 Array = Any
 
 # Queries that are reported, and others to choose parameters by. Neither are among the rows.
 QUERIES = 1_000
 TUNING = 500
-K = 10
+# The true neighbours that are kept of each query.
+TRUTH = 100
 
 
 @dataclass(frozen=True)
@@ -24,7 +26,7 @@ class Set:
     """How a set is made and searched."""
 
     metric: str
-    # Parameters are chosen on one half of the sets and judged on the other.
+    # Parameters are chosen on half A of the sets, and judged on half B.
     half: str
     # Returns the rows, the queries, and the queries for tuning.
     make: Callable[[], tuple[Array, Array, Array]]
@@ -51,7 +53,7 @@ def shipped(path: str, package: str) -> Path:
     return Path(path)
 
 
-def words(model: str, count: int = 60_000) -> Array:
+def words(model: str, count: int | None = 60_000) -> Array:
     """Distinct rows of a model's table of word embeddings."""
     from huggingface_hub import hf_hub_download
     from safetensors import safe_open
@@ -87,6 +89,23 @@ def clusters() -> tuple[Array, Array, Array]:
     return base, queries, tuning
 
 
+def four_models() -> tuple[Array, Array, Array]:
+    """The words of four models as they are. The short rows of one are hubs for the others."""
+    parts = [
+        np.split(
+            words(model, count + (QUERIES + TUNING) // 4), [QUERIES // 4, (QUERIES + TUNING) // 4]
+        )
+        for model, count in (
+            ("FacebookAI/xlm-roberta-base", 20_000),
+            ("openai-community/gpt2", 7_000),
+            ("google-bert/bert-base-cased", 2_500),
+            ("distilbert/distilbert-base-uncased", 1_000),
+        )
+    ]
+    queries, tuning, base = (shuffled(np.concatenate(part)) for part in zip(*parts))
+    return base, queries, tuning
+
+
 def short_clusters() -> tuple[Array, Array, Array]:
     base, queries, tuning = (part[:, :128] for part in clusters())
     return base, queries, tuning
@@ -100,9 +119,9 @@ def sentences(model: str, loader: str, prefix: str) -> Array:
     lines = shipped("/usr/share/wordnet/data.noun", "wordnet-base").read_text().splitlines()
     glosses = {line.split(" | ")[1].split(";")[0].strip() for line in lines if " | " in line}
     texts = shuffled(np.array(sorted(g for g in glosses if len(g) < 48)), 21_500)
-    tokens = transformers.AutoTokenizer.from_pretrained(model)([prefix + t for t in texts])
+    encoded = transformers.AutoTokenizer.from_pretrained(model)([prefix + t for t in texts])
     by_length: dict[int, list[list[int]]] = {}
-    for ids in tokens["input_ids"]:
+    for ids in encoded["input_ids"]:
         by_length.setdefault(len(ids), []).append(ids)
     network = getattr(transformers, loader).from_pretrained(model)
     batches = [batch for same in by_length.values() for batch in torch.tensor(same).split(128)]
@@ -142,11 +161,27 @@ def glove() -> Array:
     return shuffled(rows[rows.any(1)], 101_500)
 
 
+def datasets(needed: str) -> Path:
+    folder = Path(os.environ.get("VICINAL_DATASETS", ""))
+    if not (folder / needed).exists():
+        raise SystemExit(f"set VICINAL_DATASETS to the folder with {needed}, or name other sets")
+    return folder
+
+
+def token_vectors() -> tuple[Array, Array, Array]:
+    """Those of benches/multi.sh: 2,500 abstracts of SciFact, and its claims as queries."""
+    prefix = str(datasets("text/scifact.docs.parquet") / "text/scifact")
+    base, queries = (
+        np.concatenate(tokens.embedded(tokens.texts(prefix, part)[:count]))
+        for part, count in (("docs", 2_500), ("queries", 300))
+    )
+    queries, tuning = np.split(shuffled(queries, QUERIES + TUNING), [QUERIES])
+    return base, queries, tuning
+
+
 def given(base: str, queries: str) -> tuple[Array, Array, Array]:
     """Files in VICINAL_DATASETS. The last rows are taken out for tuning."""
-    folder = Path(os.environ.get("VICINAL_DATASETS", ""))
-    if not (folder / queries).exists():
-        raise SystemExit(f"set VICINAL_DATASETS to the folder with {queries}, or name other sets")
+    folder = datasets(queries)
     if (folder / base).exists():
         rows = np.load(folder / base)
     else:
@@ -177,6 +212,10 @@ SETS = {
         "ip", "B", lambda: given(WORDNET, "wordnet384.query_ood.f16.npy"), "wordnet384"
     ),
     "sift1m": Set("l2", "B", lambda: given("sift1m.base.u8.npy", "sift1m.query.u8.npy")),
+    "four-models": Set("l2", "B", four_models),
+    # These two do not fit into the last cache.
+    "xlmr250k": Set("ip", "B", lambda: split(unit(words("FacebookAI/xlm-roberta-base", None)))),
+    "tokens600k": Set("ip", "B", token_vectors),
 }
 
 
@@ -187,7 +226,7 @@ def nearest(base: Array, queries: Array, metric: str) -> Array:
     found = []
     for some in np.array_split(queries.astype("f8"), len(queries) // 100):
         for keys in lengths - some @ base.T:
-            best = np.argpartition(keys, K)[:K]
+            best = np.argpartition(keys, TRUTH)[:TRUTH]
             found.append(best[np.argsort(keys[best])])
     return np.array(found, "i4")
 

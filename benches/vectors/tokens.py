@@ -1,0 +1,38 @@
+"""The vectors that all-MiniLM-L6-v2 gives each token of a text."""
+
+from typing import Any
+
+import numpy as np
+
+MODEL = "Xenova/all-MiniLM-L6-v2"
+TOKENS_MAX = 256
+
+
+def texts(prefix: str, part: str) -> list[str]:
+    """The documents or the test queries in PREFIX.PART.parquet."""
+    import pyarrow.parquet as pq
+
+    rows = pq.read_table(f"{prefix}.{part}.parquet").to_pylist()
+    rows = [row for row in rows if row.get("split", "test") == "test"]
+    return [f"{row.get('title', '')} {row['text']}".strip() for row in rows]
+
+
+def embedded(texts: list[str]) -> list[Any]:
+    import onnxruntime
+    from huggingface_hub import hf_hub_download
+    from tokenizers import Tokenizer
+
+    tokenizer = Tokenizer.from_file(hf_hub_download(MODEL, "tokenizer.json"))
+    tokenizer.truncation = tokenizer.padding = None
+    compiled = tokenizer.compile()
+    onnxruntime.disable_telemetry_events()
+    session = onnxruntime.InferenceSession(hf_hub_download(MODEL, "onnx/model.onnx"))
+
+    def of_text(text: str) -> Any:
+        *tokens, last = compiled.encode(text).ids
+        ids = np.array([[*tokens[: TOKENS_MAX - 1], last]], np.int64)
+        inputs = {"input_ids": ids, "attention_mask": ids * 0 + 1, "token_type_ids": ids * 0}
+        vectors = session.run(None, inputs)[0][0]
+        return (vectors / np.linalg.norm(vectors, axis=1, keepdims=True)).astype(np.float16)
+
+    return [of_text(text) for text in texts]
