@@ -5,7 +5,8 @@
 //! different graphs, and replacements for links to removed rows.
 //!
 //! 1. Every vertex keeps its links. In place of a neighbour that is gone come the neighbours
-//!    of that one (as in FreshDiskANN, Singh and others, 2021).
+//!    of that one (as in FreshDiskANN, Singh and others, 2021). Only the nearest of these compete
+//!    with the links that stay, since choosing among many is most of the work.
 //! 2. Rows of a smaller graph are searched for in the larger ones, and rows of no graph in
 //!    all; among these last ones leaves tell the nearest.
 //! 3. Links of the other direction, which a build adds everywhere, lead from the rows of
@@ -27,6 +28,9 @@ use vicinal_types::{Cancel, GraphParams, Stopped};
 
 /// A build from scratch costs as much as this many searches per row.
 const WALKS_PER_ROW: usize = 2;
+
+/// Candidates for each link that is gone, if a vertex only mends its links.
+const SPARES_PER_LINK: usize = 2;
 
 /// A graph over rows that go into a new index.
 #[derive(Clone, Copy, Debug)]
@@ -234,7 +238,8 @@ impl<'a> Heritage<'a> {
         if home.is_none() {
             self.strays.of(&places.sketch, place, out);
         }
-        SCRATCH.with_borrow_mut(|(scratch, near)| {
+        let is_mended = SCRATCH.with_borrow_mut(|(scratch, near)| {
+            let mut is_mended = home.is_some_and(|(graph, _)| graph == 0);
             near.clear();
             let larger = home.map_or(self.formers.len(), |(graph, _)| graph as usize);
             vectors.ask_disk((larger > 0).then(|| places.rows[place as usize]));
@@ -249,6 +254,7 @@ impl<'a> Heritage<'a> {
                 let of = &self.formers[graph as usize];
                 of.links(vertex, near);
                 if near.len() < degree / 2 {
+                    is_mended = false;
                     let passes = |vertex| of.place(vertex) != NO_PLACE;
                     let reach = Reach { passes: Some(&passes), ..reach };
                     of.former.walk(vectors, row, reach, scratch)?;
@@ -261,9 +267,12 @@ impl<'a> Heritage<'a> {
             near.iter().for_each(|&other| places.sketch.prefetch(other));
             let key = |other| places.sketch.comparer().key(own, places.sketch.row(other));
             out.extend(near.iter().map(|&other| Ranked::new(key(other), other)));
-            Ok(())
+            Ok(is_mended)
         })?;
-        places.sketch.shortlist(out, degree * CANDIDATES_PER_LINK);
+        match home.filter(|_| is_mended) {
+            Some((_, vertex)) => self.formers[0].keep_few(vertex, &places.sketch, degree, out),
+            None => places.sketch.shortlist(out, degree * CANDIDATES_PER_LINK),
+        }
         Ok(())
     }
 }
@@ -272,6 +281,17 @@ impl Of<'_> {
     /// The place of a vertex, or `NO_PLACE` if its row was removed or added later.
     fn place(&self, vertex: u32) -> u32 {
         self.places.get(vertex as usize).copied().unwrap_or(NO_PLACE)
+    }
+
+    /// Leaves the links of a vertex among its candidates, and the nearest others for its free places.
+    fn keep_few(&self, vertex: u32, sketch: &Sketch, degree: usize, candidates: &mut Vec<Ranked>) {
+        let mut links = Vec::with_capacity(degree);
+        self.former.links(vertex, |neighbor| links.push(self.place(neighbor)));
+        let kept: Vec<_> = candidates.extract_if(.., |of| links.contains(&of.id())).collect();
+        let spares = SPARES_PER_LINK * degree.saturating_sub(kept.len());
+        sketch.shortlist(candidates, spares);
+        candidates.extend(kept);
+        candidates.sort_unstable();
     }
 
     /// Adds the places that a vertex linked to. A removed neighbour is replaced by its own
