@@ -153,6 +153,11 @@ impl Index {
         Ok(found)
     }
 
+    /// Whether it is a graph whose walks give hubs a handicap. An effort then has another recall.
+    pub fn has_handicap(&self) -> bool {
+        matches!(self.inner(), Self::Graph(graph) if graph.has_handicap())
+    }
+
     /// Prepares a set of rows for faster searches, if this index can. Takes as long as a few
     /// searches.
     ///

@@ -30,7 +30,7 @@ pub struct Recalls {
 }
 
 /// Counts missed neighbours, giving more weight to recent queries.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Tally {
     queries: f32,
     /// How many of the queries were rows.
@@ -59,6 +59,13 @@ const QUERIES_MAX: f32 = 512.0;
 impl Default for Recalls {
     fn default() -> Self {
         Self::new(Self::K, QUERIES_MAX)
+    }
+}
+
+impl Clone for Recalls {
+    fn clone(&self) -> Self {
+        let (tally, curve) = (Mutex::new(self.tally.lock().clone()), self.curve.load_full().into());
+        Self { efforts: self.efforts.clone(), tally, curve, ..*self }
     }
 }
 

@@ -215,6 +215,10 @@ impl Graph {
         }
     }
 
+    pub(crate) fn has_handicap(&self) -> bool {
+        matches!(&self.body, Body::Shared(shared) if shared.handicap > 0.0)
+    }
+
     /// Whether a row shares its vertex with another.
     pub(crate) fn is_duplicated(&self, row: u32) -> bool {
         self.duplicates.is_duplicate(row) || !self.duplicates.of(row).is_empty()

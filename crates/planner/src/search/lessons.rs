@@ -16,6 +16,10 @@ const BELIEF_VISITED: f64 = 8.0;
 /// Beyond this many queries, older ones lose weight, because workloads change.
 const QUERIES_MAX: f64 = 2_048.0;
 
+/// The weight of what is carried over to other curves. Both were measured with 256 rows, and their
+/// luck adds up.
+const CARRIED_MAX: f64 = 128.0;
+
 /// The results of users' queries at the efforts of a curve.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Learned {
@@ -46,6 +50,28 @@ impl Learned {
         for (missed, recall) in self.missed.iter_mut().zip(recalls) {
             *missed += 1.0 - f64::from(*recall);
         }
+    }
+
+    /// What these queries say about a new index over mostly the same rows. `from` is the curve that
+    /// they were run for, and `to` that of the new index. Where the curves differ, queries are taken
+    /// to miss as much wherever rows miss as much.
+    #[must_use]
+    pub fn inherited(&self, from: &RecallCurve, to: &RecallCurve) -> Self {
+        if self.queries < BELIEF || self.missed.len() != from.points.len() {
+            return Self::default();
+        }
+        if from == to {
+            return self.clone();
+        }
+        let found = from.points.iter().zip(&self.missed);
+        let found: Vec<_> = found
+            .map(|((effort, _), missed)| (*effort, narrowed(1.0 - missed / self.queries)))
+            .collect();
+        let queries = self.queries.min(CARRIED_MAX);
+        let missed =
+            to.points.iter().map(|(_, recall)| carried_over(&from.points, &found, 1.0 - recall));
+        let missed = missed.map(|missed| queries * f64::from(missed)).collect();
+        Self { queries, missed, visited: self.visited / self.queries * queries }
     }
 
     /// Adjusts all curves of an index by users' queries, which were measured against the first
@@ -198,6 +224,20 @@ mod tests {
         assert!((missed(first, 0)..1.0).contains(&missed(others, 0)));
         assert_eq!(missed(others, 3), missed(first, 2), "no better than what was seen");
         assert_eq!(learned.curves(&[]), []);
+    }
+
+    #[test]
+    fn an_heir_with_other_curves_counts_fewer_queries() {
+        let mut learned = Learned::default();
+        (0..63).for_each(|_| learned.add(&[0.7, 0.85, 0.97], 2.0));
+        assert_eq!(learned.inherited(&measured(), &measured()), Learned::default(), "too few");
+        (0..900).for_each(|_| learned.add(&[0.7, 0.85, 0.97], 2.0));
+        assert_eq!(learned.inherited(&measured(), &measured()), learned);
+        let easier = RecallCurve { points: vec![(10, 0.95), (20, 0.97)], ..measured() };
+        let Learned { queries, missed, visited } = learned.inherited(&measured(), &easier);
+        assert_eq!((queries, visited), (128.0, 256.0));
+        let missed: Vec<f64> = missed.iter().map(|sum| (sum / queries * 1e3).round()).collect();
+        assert_eq!(missed, [150.0, 90.0]);
     }
 
     #[test]

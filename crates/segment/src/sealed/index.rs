@@ -22,7 +22,7 @@ use lessons::Lessons;
 use std::cell::RefCell;
 use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_index::{Index, OnDisk};
 use vicinal_planner::Learned;
 use vicinal_types::{Clock, ColumnId, RecallCurve};
@@ -101,6 +101,22 @@ impl BuiltIndex {
         match self.measured() {
             Some(_) => self.lessons.add(&asked, &self.curves),
             None => (self.learned(), 0.0),
+        }
+    }
+
+    /// Takes over what queries have taught the index that had most of these rows before a merge.
+    /// No search may see this one yet.
+    pub fn inherit(&self, former: &Self) {
+        let is_alike = self.mapped.params().with_seed(0) == former.mapped.params().with_seed(0);
+        let Some((from, to)) = former.measured().zip(self.measured()).filter(|_| is_alike) else {
+            return;
+        };
+        self.lessons.begin_with(former.learned().inherited(from, to), &self.curves);
+        if from == to {
+            self.alike.inherit(&former.alike);
+            if self.learned().queries > 0.0 {
+                self.next_query.store(former.next_query.load(Ordering::Relaxed), Ordering::Relaxed);
+            }
         }
     }
 

@@ -256,3 +256,36 @@ fn queries_are_asked_again_and_what_they_taught_is_kept() {
     assert_eq!(kept.live_calibration.len(), learned.live_calibration.len());
     engine.close();
 }
+
+#[test]
+fn what_queries_taught_outlasts_a_merge_and_a_restart_after_it() {
+    let (disk, engine) = graph();
+    for id in 0..200 {
+        let query = VectorInput::Floats(vector(id, 5).to_vec());
+        search(&engine, Search { effort: Effort::MinRecall(0.9), ..Search::new(query, 10) });
+    }
+    let deadline = SystemClock.now() + Duration::from_secs(600);
+    while index(&engine).live_queries < 200 {
+        assert!(SystemClock.now() < deadline, "{:?}", index(&engine));
+        std::thread::park_timeout(Duration::from_millis(5));
+    }
+    let restarted = |engine: Engine| {
+        engine.close();
+        drop(engine);
+        crate::fixture::open(&disk).expect("a restart")
+    };
+    // A restart forgets the queries, so nothing is learned anew from here on.
+    let engine = restarted(engine);
+    let before = index(&engine);
+    assert!(before.live_queries >= 128, "{before:?}");
+    delete(&engine, &range(0..1_000)).expect("a delete");
+    flush(&engine);
+    while engine.describe("", NAME).expect("there").segments[0].rows > 3_000 {
+        assert!(SystemClock.now() < deadline, "no merge");
+        std::thread::park_timeout(Duration::from_millis(5));
+    }
+    assert_eq!(index(&engine).live_calibration, before.live_calibration);
+    let engine = restarted(engine);
+    assert_eq!(index(&engine).live_queries, before.live_queries);
+    engine.close();
+}

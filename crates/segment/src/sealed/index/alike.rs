@@ -91,6 +91,17 @@ impl Kinds {
         Some(new)
     }
 
+    /// Takes the kinds of another index with their recalls. Its waiting queries name other rows.
+    pub(crate) fn inherit(&self, former: &Self) {
+        let heir = |of: &Arc<AlikeSearches>| {
+            Arc::new(AlikeSearches {
+                recalls: of.recalls.clone(),
+                ..AlikeSearches::new(of.likeness)
+            })
+        };
+        self.0.store(Arc::new(former.0.load().iter().map(heir).collect()));
+    }
+
     /// The kinds that have queries to be rerun.
     pub fn waiting(&self) -> Vec<Arc<AlikeSearches>> {
         self.0.load().iter().filter(|of| !of.waiting.lock().queries.is_empty()).cloned().collect()
@@ -149,6 +160,7 @@ impl AlikeSearches {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use vicinal_index::Neighbor;
 
     fn of(kinds: &Kinds, k: u32) -> Option<Arc<AlikeSearches>> {
         kinds.of(Likeness { k, filter: None })
@@ -164,6 +176,21 @@ mod tests {
         let stays =
             |known: &Arc<AlikeSearches>| kinds.0.load().iter().any(|of| Arc::ptr_eq(of, known));
         assert_eq!(Vec::from_iter(first.iter().filter(|of| !stays(of)).map(|of| of.k())), [5]);
+    }
+
+    #[test]
+    fn an_heir_has_the_recalls_but_no_queries_that_wait() {
+        let (former, heir) = (Kinds::default(), Kinds::default());
+        let (alike, truth) =
+            (of(&former, 1).expect("there is room"), [Neighbor { row: 0, key: 0.0 }]);
+        (0..200).for_each(|_| {
+            assert_eq!(alike.recalls.ask::<()>(&truth, |_| Ok(truth.to_vec())), Ok(()))
+        });
+        alike.offer(&[1], None, 0);
+        heir.inherit(&former);
+        let recalls = &of(&heir, 1).expect("it is known").recalls;
+        assert_eq!((recalls.queries(), &*recalls.curve()), (200.0, &*alike.recalls.curve()));
+        assert!(heir.waiting().is_empty());
     }
 
     #[test]

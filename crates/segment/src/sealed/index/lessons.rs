@@ -54,6 +54,13 @@ impl Lessons {
         (tally.learned.clone(), tally.stored)
     }
 
+    /// Begins with results that are stored together with the index.
+    pub(crate) fn begin_with(&self, learned: Learned, measured: &[RecallCurve]) {
+        let Self { tally, curves } = Self::new(learned, measured);
+        *self.tally.lock() = tally.into_inner();
+        self.curves.store(curves.into_inner());
+    }
+
     pub(crate) fn learned(&self) -> Learned {
         self.tally.lock().learned.clone()
     }

@@ -385,7 +385,7 @@ impl Indexes {
         // Reuse earlier curves if possible, because measuring takes as long as removing rows from a
         // graph.
         let known = match origins {
-            [origin] => origin.measured(&params, part.vectors.len()),
+            [origin] => origin.measured(&index, part.vectors.len()),
             _ => None,
         };
         let curves = match known {

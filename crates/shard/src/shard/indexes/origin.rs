@@ -1,9 +1,9 @@
 //! The graphs that rows were in before they were sealed or merged. A new index starts from them.
 
 use std::borrow::Cow;
-use vicinal_index::{Former, GrowingRecords};
+use vicinal_index::{Former, GrowingRecords, Index};
 use vicinal_segment::{BuiltIndex, IndexRef, SealedView};
-use vicinal_types::{ColumnId, IndexParams, RecallCurve};
+use vicinal_types::{ColumnId, RecallCurve};
 
 /// A graph over a segment, some of whose rows go into a new segment.
 pub(crate) struct Origin<'a> {
@@ -39,12 +39,14 @@ impl<'a> Origin<'a> {
         Some(Self { graph, kept: retained.rows_of(kept).into(), first_row, built: None })
     }
 
-    /// This graph's curves, if the new graph has the same parameters and all its `rows` come from
+    /// This graph's curves, if the new graph is walked in the same way and all its `rows` come from
     /// this one. Reusing them is safe, because recall is slightly higher among fewer rows.
-    pub(crate) fn measured(&self, params: &IndexParams, rows: u32) -> Option<&'a [RecallCurve]> {
+    pub(crate) fn measured(&self, new: &Index, rows: u32) -> Option<&'a [RecallCurve]> {
         let built = self.built.filter(|built| built.measured().is_some())?;
-        let is_alike = built.index().params().with_seed(0) == params.with_seed(0);
-        let is_alike = is_alike && params.has_records();
+        let (former, params) = (built.index(), new.params());
+        let is_alike = former.params().with_seed(0) == params.with_seed(0)
+            && params.has_records()
+            && former.has_handicap() == new.has_handicap();
         (is_alike && self.kept.len() == rows as usize).then_some(&built.curves)
     }
 

@@ -32,6 +32,7 @@ impl Merges {
         }
         let (carried, durable) = {
             let state = self.base.state.read();
+            output.iter().for_each(|output| inherit_lessons(&state, inputs, output));
             (carry(&state, inputs, output.as_ref())?, state.durable)
         };
         let carried: Vec<_> =
@@ -141,6 +142,16 @@ fn replaces(inputs: &[Input], segment: SegmentId) -> bool {
     inputs.iter().any(|input| input.id() == segment && input.is_replaced())
 }
 
+/// Hands on what queries have taught the input from which most rows of the output come.
+fn inherit_lessons(state: &State, inputs: &[Input], output: &Output) {
+    let is_most = |input: &&Input| 2 * input.kept_count() > output.sealed.rows.len() as usize;
+    let most = inputs.iter().filter(|input| input.is_replaced()).find(is_most);
+    let Some(at) = most.and_then(|input| state.sealed_at(input.id())) else { return };
+    for (_, heir) in &output.indexes {
+        state.sealed[at].view.index(heir.column).inspect(|former| heir.inherit(former));
+    }
+}
+
 /// The runs that leave the inputs of a tenant's move.
 fn moved_runs(state: &State, inputs: &[Input]) -> Vec<(SegmentId, MovedRun)> {
     let of_input = |input: &Input| {
@@ -183,7 +194,9 @@ fn carry(state: &State, inputs: &[Input], output: Option<&Output>) -> Result<Vec
 
 fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
     let index = |(file, index): &(u64, Arc<vicinal_segment::BuiltIndex>)| {
-        IndexEntry::new(index.column, *file, &index.curves)
+        let mut entry = IndexEntry::new(index.column, *file, &index.curves);
+        entry.learn(&index.learned());
+        entry
     };
     SegmentEntry {
         ids: IdRange::of(&output.sealed.rows.ids),
