@@ -53,6 +53,13 @@ impl Scratch {
         self.rivals.add_found(found);
     }
 
+    /// The key of the farthest of the `k` nearest rows that competing graphs have answered with.
+    /// Infinity if they have fewer.
+    pub fn beaten_beyond(&self, k: usize) -> f32 {
+        let last = k.checked_sub(1).and_then(|at| self.rivals.answer().get(at));
+        last.copied().unwrap_or(f32::INFINITY)
+    }
+
     /// Takes the buffer of an answer that is no longer needed.
     pub fn give_back(&mut self, neighbors: Vec<Neighbor>) {
         self.pools.put_results(neighbors);

@@ -76,7 +76,8 @@ pub use search::far::{FarForecast, FarListFacts, FarSegment};
 pub use search::lessons::Learned;
 pub use search::multi::{MultiPlan, MultiSegment};
 pub use search::plan::{
-    Candidate, Candidates, Prediction, SearchPlan, Segment, Way, codes_suffice, plan_search,
+    Candidate, Candidates, Prediction, SearchPlan, Segment, Unlinked, Way, codes_suffice,
+    plan_search,
 };
 pub use search::recall::{CONFIDENCE, Grounds, Recall};
 pub use search::unit::EffortUnit;

@@ -23,6 +23,15 @@ pub struct Segment<'a> {
     pub is_coded: bool,
 }
 
+/// The rows that a growing graph lacks. Every walk is followed by a scan of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Unlinked {
+    /// Those that are compared.
+    pub plain: u64,
+    /// Those whose codes are read.
+    pub coded: u64,
+}
+
 /// A way to find the nearest rows of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
@@ -55,7 +64,7 @@ pub enum SearchPlan {
     Scan,
     /// Search the index with this effort.
     Index {
-        /// Candidates kept, at least k; or lists probed.
+        /// Candidates kept, or lists probed. Fewer than k candidates only if that was measured.
         effort: usize,
     },
 }
@@ -139,6 +148,21 @@ impl Candidates {
     pub fn by_partial_index(mut self) -> Self {
         let ways = self.ways[..self.count].iter_mut();
         ways.filter(|way| way.way == Way::Index).for_each(|way| way.way = Way::PartialIndex);
+        self
+    }
+
+    /// Adds the scan of the rows that a growing graph lacks to the cost of its walk.
+    #[must_use]
+    pub fn with_unlinked(mut self, Unlinked { plain, coded }: Unlinked, row: RowCost) -> Self {
+        let walks = self.ways[..self.count].iter_mut().filter(|way| way.way == Way::Index);
+        for walk in walks.filter_map(|way| way.predicted.as_mut()) {
+            if plain > 0 {
+                walk.cost += Cost::of_scan(plain, row);
+            }
+            if coded > 0 {
+                walk.cost += Cost::of_coded_scan(coded, row);
+            }
+        }
         self
     }
 

@@ -9,7 +9,7 @@ use crate::scratches::Buffers;
 use crate::sealed::SealedView;
 use crate::view::SegmentView;
 use vicinal_index::{Neighbor, Search as IndexSearch, Work};
-use vicinal_planner::EffortUnit;
+use vicinal_planner::{EffortUnit, Unlinked};
 use vicinal_types::{Bitmap, Result, Stopped};
 
 impl Question {
@@ -38,6 +38,19 @@ impl Question {
             (None, None) => passing,
             (_, masked) => memory.live_count() + masked.unwrap_or(0),
         }
+    }
+
+    /// The rows from `first` on, by the way that they are scanned. `passing` of all rows pass.
+    pub(super) fn unlinked(&self, memory: &MemoryView, first: u32, passing: u64) -> Unlinked {
+        let mut unlinked = Unlinked::default();
+        for some in memory.stretches(self.column, first..memory.row_count) {
+            if self.scans_codes(&some, memory.is_sparse()) {
+                unlinked.coded += u64::from(some.part.vectors.len());
+            } else {
+                unlinked.plain += some.rows.len() as u64 * passing / u64::from(memory.row_count);
+            }
+        }
+        unlinked
     }
 
     /// Adds the nearest rows of a segment in memory to the rows found: `k` from its graph and `k`
@@ -90,6 +103,7 @@ impl Question {
             top,
             work: &mut work,
             is_sparse: memory.is_sparse(),
+            competes,
         };
         let outcome = scanned.try_for_each(|some| self.scan_some(&some, &mut scan, scratch));
         top.settle(&order);

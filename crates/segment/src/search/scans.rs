@@ -26,6 +26,8 @@ pub(super) struct Scan<'a> {
     pub(super) work: &'a mut Work,
     /// Whether so few rows are allowed that codes do not pay.
     pub(super) is_sparse: bool,
+    /// Whether rows may be left out that lose against those from other segments.
+    pub(super) competes: bool,
 }
 
 impl Question {
@@ -45,8 +47,16 @@ impl Question {
         top.reset_among(k, self.keys);
         let some = Stretch { part: column, first_row: 0, rows };
         let order = |a, b| sealed.file.rows.name(a).cmp(&sealed.file.rows.name(b));
-        let mut scan =
-            Scan { query, allowed, k, order: &order, top, work: &mut work, is_sparse: false };
+        let mut scan = Scan {
+            query,
+            allowed,
+            k,
+            order: &order,
+            top,
+            work: &mut work,
+            is_sparse: false,
+            competes: *competes,
+        };
         let outcome = self.scan_some(&some, &mut scan, scratch);
         top.settle(&order);
         top.drain_into(found);
@@ -61,6 +71,16 @@ impl Question {
     /// Whether a scan of a part uses codes to choose the rows to read.
     pub fn goes_by_codes(&self, part: &VectorPart) -> bool {
         self.may_use_codes() && part.has_useful_codes()
+    }
+
+    /// The same for some rows of a part.
+    pub(super) fn scans_codes(
+        &self,
+        Stretch { part, rows, .. }: &Stretch<'_>,
+        is_sparse: bool,
+    ) -> bool {
+        let is_most = rows.len() * PART_CODED >= part.vectors.len() as usize;
+        !is_sparse && is_most && self.goes_by_codes(part)
     }
 
     fn may_use_codes(&self) -> bool {
@@ -80,15 +100,16 @@ impl Question {
         let (top, work) = (&mut *scan.top, &mut *scan.work);
         let Stretch { part, first_row, rows } = stretch;
         let codes = part.codes.load();
-        let is_most = !scan.is_sparse && rows.len() * PART_CODED >= part.vectors.len() as usize;
-        let Some(codes) = codes.as_ref().filter(|_| is_most && self.goes_by_codes(part)) else {
+        let Some(codes) = codes.as_ref().filter(|_| self.scans_codes(stretch, scan.is_sparse))
+        else {
             let (vectors, place) = (part.some(rows.clone()), (allowed, first_row + rows.start));
             return scan_by(Some(order), &vectors, query, place, top, work, &self.cancel);
         };
         let allowed = stretch.allowed(allowed);
+        let beaten = if scan.competes { scratch.beaten_beyond(self.k) } else { f32::INFINITY };
         let search = IndexSearch {
             allowed: allowed.as_ref(),
-            within: top.threshold(),
+            within: top.threshold().min(beaten),
             partial_ok: self.takes_partial,
             ..IndexSearch::new(k, k)
         };

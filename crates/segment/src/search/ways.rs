@@ -111,7 +111,14 @@ impl Question {
             SegmentView::Sealed(sealed) => self.cost_in(sealed),
             SegmentView::Memory(_) => self.cost,
         };
-        self.ways(k, Segment { rows, passing, index, row, is_coded })
+        let ways = self.ways(k, Segment { rows, passing, index, row, is_coded });
+        match self.memory_of(segment).zip(graph) {
+            Some((memory, graph)) => {
+                let unlinked = self.unlinked(memory, graph.inserted(), passing.count);
+                ways.with_unlinked(unlinked, self.cost)
+            }
+            None => ways,
+        }
     }
 
     /// What a plan of a far segment takes from the store for one query. None if the column is near.

@@ -28,6 +28,11 @@ fn vector(id: i64) -> impl Iterator<Item = f32> {
 }
 
 fn filled() -> Engine {
+    // This index takes a few seconds to build, more than one.
+    filled_with(IndexSpec { kind: IndexKind::IvfSq8, lists: 1_024, ..IndexSpec::default() }, ROWS)
+}
+
+fn filled_with(index: IndexSpec, rows: i64) -> Engine {
     let engine = open(&SimDisk::new(7)).expect("an empty disk");
     let kind = VectorType::new(DIM, ElementType::F32, Metric::L2).expect("a right type");
     let column = Column {
@@ -45,11 +50,9 @@ fn filled() -> Engine {
     };
     let schema = Schema::new(IdType::Int64, vec![column]).expect("a right schema");
     let mut spec = CollectionSpec::new(NAME, schema);
-    // This index takes a few seconds to build, more than one.
-    let index = IndexSpec { kind: IndexKind::IvfSq8, lists: 1_024, ..IndexSpec::default() };
     spec.indexes.insert("v".into(), index);
     engine.create_collection("", spec, None).expect("a right declaration");
-    insert(&engine, 0..ROWS);
+    insert(&engine, 0..rows);
     engine
 }
 
@@ -102,6 +105,34 @@ fn few_of_the_rows_without_an_index_are_compared() {
         wanted += exact.len();
     }
     assert!(found * 100 >= wanted * 95, "{found} of {wanted} neighbours were found");
+    engine.close();
+}
+
+#[test]
+fn a_few_rows_get_codes_only_beside_an_index() {
+    let engine = filled_with(IndexSpec::default(), 2_000);
+    let report = || search(&engine, 1, Effort::DEFAULT).1.report;
+    std::thread::park_timeout(std::time::Duration::from_millis(600));
+    assert_eq!(report().recall, Some(Recall::EXACT), "a small collection is searched exactly");
+    insert(&engine, 2_000..5_000);
+    flush(&engine);
+    insert(&engine, 5_000..7_000);
+    for _ in 0..30_000 {
+        if report().distances < 500 {
+            break;
+        }
+        std::thread::park_timeout(std::time::Duration::from_millis(10));
+    }
+    assert!(report().distances < 500, "{:?}", report());
+    let (mut new, mut found) = (0, 0);
+    for id in ROWS..ROWS + 100 {
+        let (mut exact, near) =
+            (search(&engine, id, Effort::Exact).0, search(&engine, id, Effort::DEFAULT).0);
+        exact.retain(|id| *id >= 5_000);
+        new += exact.len();
+        found += exact.iter().filter(|id| near.contains(id)).count();
+    }
+    assert!(new > 200 && 100 * found >= 99 * new, "{found} of {new} new rows were found");
     engine.close();
 }
 

@@ -193,3 +193,16 @@ fn an_exact_index_is_as_good_as_a_scan() {
     assert_eq!(way(Effort::Exact, ROWS), Way::Scan);
     assert_eq!(planned(EXACT, Effort::MinRecall(1.0), ROWS).best().recall, Recall::EXACT);
 }
+
+#[test]
+fn rows_that_a_graph_lacks_add_to_its_cost_until_a_scan_is_cheaper() {
+    let with = |plain, coded| {
+        let ways = planned(GRAPH, Effort::Candidates(32), ROWS);
+        ways.with_unlinked(Unlinked { plain, coded }, row()).best()
+    };
+    let nanos = |plain, coded| with(plain, coded).cost.nanos;
+    assert_eq!(with(0, 0), planned(GRAPH, Effort::Candidates(32), ROWS).best());
+    assert_eq!(nanos(770, 0), nanos(0, 0) + Cost::of_scan(770, row()).nanos);
+    assert!((nanos(0, 0) + 1..nanos(20_000, 0)).contains(&nanos(0, 20_000)));
+    assert_eq!(with(ROWS, 0).plan, SearchPlan::Scan);
+}

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_index::Scratch;
 use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim};
-use vicinal_segment::{GrowingGraph, MemoryView, Pressure, SegmentView, VectorPart, View};
+use vicinal_segment::{
+    BuiltIndex, GrowingGraph, MemoryView, Pressure, SegmentView, VectorPart, View,
+};
 use vicinal_types::{ElementType, Result, SegmentId, limits};
 
 /// Rows inserted between two checks of whether a segment still grows.
@@ -24,6 +26,10 @@ const BURST_LOOKS: u32 = 4;
 /// Minimum number of scanned rows for a part of a segment to get codes. Smaller parts are soon
 /// merged with others or inserted into a graph.
 const CODED_ROWS_MIN: usize = 4_096;
+
+/// The same in bytes, beside a segment that has an index. Its walk takes about as long as scanning
+/// twice as many bytes, and misses more than codes do.
+const CODED_BYTES_MIN: usize = 256 * 1024;
 
 /// Minimum dimensions for codes to rule out most rows.
 const CODED_DIM_MIN: usize = 64;
@@ -58,7 +64,7 @@ impl Indexes {
         let is_new = slow_looks > 0 && !is_burst && wanted().any(lacks_graphs);
         let is_idle = !is_new
             && !memory().any(is_behind)
-            && self.uncoded(&view).is_empty()
+            && self.uncoded(&view, Parts::All).is_empty()
             && self.unlisted(&view).is_none();
         if is_idle || self.is_growing.swap(true, Ordering::AcqRel) {
             return false;
@@ -86,7 +92,7 @@ impl Indexes {
         let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
         view.growing().any(|of| self.lacks_most(of) || !self.missing_graphs(of).is_empty())
             || view.segments.iter().filter_map(in_memory).any(is_behind)
-            || !self.uncoded(view).is_empty()
+            || !self.uncoded(view, Parts::Large).is_empty()
             || self.unlisted(view).is_some()
     }
 
@@ -196,7 +202,7 @@ impl Indexes {
     /// Builds codes for the vectors that searches would have to scan. This takes a hundredth of the
     /// time of a graph.
     fn code_rows(&self) {
-        for part in self.uncoded(&self.base.view()) {
+        for part in self.uncoded(&self.base.view(), Parts::All) {
             if let Err(error) = part.code(&self.base.cancel)
                 && self.base.cancel.check().is_ok()
             {
@@ -206,31 +212,41 @@ impl Indexes {
     }
 
     /// Vectors that have neither codes nor an index.
-    fn uncoded(&self, view: &View) -> Vec<VectorPart> {
+    fn uncoded(&self, view: &View, parts: Parts) -> Vec<VectorPart> {
         let settings = self.base.settings();
         let mut uncoded = Vec::new();
         for (column, kind) in settings.schema.vectors() {
-            let spec = settings.indexes.get(&column.search_id()).copied().unwrap_or_default();
-            let wants = |rows| choose_growing(rows, &spec).is_some();
+            let column = column.search_id();
+            let spec = settings.indexes.get(&column).copied().unwrap_or_default();
             if kind.element() == ElementType::Binary || kind.dim() < CODED_DIM_MIN {
                 continue;
             }
+            let is_indexed = |segment: &SegmentView| match segment {
+                SegmentView::Sealed(of) => {
+                    of.index(column).and_then(BuiltIndex::measured).is_some()
+                }
+                SegmentView::Memory(_) => false,
+            };
+            let takes_small = parts == Parts::All && view.segments.iter().any(is_indexed);
+            let is_worth = |rows: usize, live: u64| {
+                rows >= CODED_ROWS_MIN && choose_growing(live, &spec).is_some()
+                    || takes_small && rows * kind.row_bytes() >= CODED_BYTES_MIN
+            };
             for segment in &view.segments {
                 match segment {
                     SegmentView::Sealed(sealed) => {
-                        let is_scanned = sealed.index(column.search_id()).is_none()
-                            && wants(sealed.live_count());
-                        let part = sealed.file.rows.vectors_at_hand(column.search_id());
+                        let is_scanned = sealed.index(column).is_none()
+                            && is_worth(sealed.file.rows.len() as usize, sealed.live_count());
+                        let part = sealed.file.rows.vectors_at_hand(column);
                         uncoded.extend(part.filter(|_| is_scanned).cloned());
                     }
-                    SegmentView::Memory(memory) if wants(memory.live_count()) => {
-                        let inserted =
-                            memory.graph(column.search_id()).map_or(0, GrowingGraph::inserted);
-                        let scanned = memory.stretches(column.search_id(), inserted..u32::MAX);
-                        let scanned = scanned.filter(|some| some.rows.len() >= CODED_ROWS_MIN);
+                    SegmentView::Memory(memory) => {
+                        let inserted = memory.graph(column).map_or(0, GrowingGraph::inserted);
+                        let scanned = memory.stretches(column, inserted..u32::MAX);
+                        let scanned =
+                            scanned.filter(|some| is_worth(some.rows.len(), memory.live_count()));
                         uncoded.extend(scanned.map(|some| some.part.clone()));
                     }
-                    SegmentView::Memory(_) => {}
                 }
             }
         }
@@ -245,6 +261,14 @@ impl Indexes {
             (of.is_frozen || self.is_holding()) && graph.missing(of) > of.row_count / 8
         })
     }
+}
+
+/// Which scanned parts are asked about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Parts {
+    All,
+    /// Those that make a replica slow. While rows are written, small ones lack codes all the time.
+    Large,
 }
 
 /// The growing segment as of the last check.
