@@ -280,10 +280,8 @@ fn what_queries_taught_outlasts_a_merge_and_a_restart_after_it() {
     assert!(before.live_queries >= 128, "{before:?}");
     delete(&engine, &range(0..1_000)).expect("a delete");
     flush(&engine);
-    while engine.describe("", NAME).expect("there").segments[0].rows > 3_000 {
-        assert!(SystemClock.now() < deadline, "no merge");
-        std::thread::park_timeout(Duration::from_millis(5));
-    }
+    engine.compact("", NAME, &Cancel::never()).expect("a merge");
+    assert_eq!(engine.describe("", NAME).expect("there").segments[0].rows, 3_000);
     assert_eq!(index(&engine).live_calibration, before.live_calibration);
     let engine = restarted(engine);
     assert_eq!(index(&engine).live_queries, before.live_queries);
