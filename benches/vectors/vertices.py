@@ -22,7 +22,7 @@ def check(board: Path, names: list[str], is_new: bool) -> bool:
         for name, count in needed.items()
         if name in kept and (count or float("inf")) > RISE_MAX * kept[name]
     ]
-    rows = [["set", "vertices", "kept", ""]]
+    rows = [["set", "vertices", "kept", "verdict"]]
     for name, count in needed.items():
         figures = [f"{of:.1f}" if of else "none" for of in (count, kept.get(name))]
         rows.append([name, *figures, "too many" if name in worse else ""])
