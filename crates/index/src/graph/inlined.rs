@@ -305,7 +305,9 @@ impl Graph {
             ..Reach::new(search.effort, search.k, cancel)
         };
         let reach = reach.among(passing, self.rows as usize);
-        let others = search.competes.then_some(&mut **rivals);
+        // Under a handicap, a walk crosses many far vertices before it finds near ones. Rivals would
+        // end it on the way.
+        let others = (search.competes && !self.has_handicap()).then_some(&mut **rivals);
         let ended = self.walk(vectors, query, reach, others, scratch, work);
         search.cut(ended, work)?;
         if let Some(reach) = reach.farther(scratch).filter(|_| !work.is_cut) {

@@ -3,8 +3,8 @@
 use crate::compact::{COMPACT, golden};
 use crate::data::{Random, build_as, clustered, exact, l2, open, recall, search, store};
 use bytes::Bytes;
-use vicinal_index::{Index, IndexError, Section, Vectors, section};
-use vicinal_types::Bitmap;
+use vicinal_index::{Index, IndexError, Scratch, Search, Section, Vectors, section};
+use vicinal_types::{Bitmap, Cancel};
 
 const QUERIES: u32 = 100;
 
@@ -61,6 +61,23 @@ fn a_handicap_for_hubs_finds_more_for_less() {
         let (with, without) =
             (measure(&with, &data, 16, allowed), measure(&without, &data, 48, allowed));
         assert!(with.0 < without.0 && with.1 < without.1, "{with:?}, {without:?}");
+    }
+}
+
+#[test]
+fn another_segment_does_not_end_a_walk_under_a_handicap() {
+    let (rows, queries) = words(8_000, 128);
+    let segments = [0..4_000, 4_000..8_000].map(|some| rows.some(some));
+    let [first, second] = segments.each_ref().map(|rows| build_as(COMPACT, rows, 2));
+    assert!(second.has_handicap());
+    let (mut scratch, never) = (Scratch::default(), Cancel::never());
+    let competing = Search { competes: true, ..Search::new(10, 24) };
+    for query in (0..QUERIES).map(|query| queries.row(query)) {
+        scratch.forget_rivals();
+        first.search(&segments[0], query, &competing, &mut scratch, &never).expect("not stopped");
+        let found = second.search(&segments[1], query, &competing, &mut scratch, &never);
+        let alone = search(&second, &segments[1], query, 10, 24, None);
+        assert_eq!(found.expect("not stopped").neighbors, alone.neighbors);
     }
 }
 
