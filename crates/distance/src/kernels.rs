@@ -29,9 +29,10 @@ pub enum Isa {
     Neon,
     /// x86-64 with AVX2, FMA, F16C and POPCNT (Haswell, Zen and later).
     Avx2,
-    /// x86-64 with AVX-512 F, BW, DQ and VL (x86-64-v4: Skylake-SP, Cascade Lake and
-    /// later).
+    /// x86-64 with AVX-512 F, BW, DQ and VL (x86-64-v4: Skylake-SP and later).
     Avx512Bw,
+    /// The features of `Avx512Bw`, plus VNNI (Cascade Lake and later).
+    Avx512Vnni,
     /// x86-64 with AVX-512 F, BW, DQ, VL, VNNI and VPOPCNTDQ (Ice Lake, Zen 4
     /// and later).
     Avx512,

@@ -18,7 +18,9 @@ static ALL: &[&Kernels] = &[
     #[cfg(target_arch = "x86_64")]
     &x86_64::avx512::KERNELS,
     #[cfg(target_arch = "x86_64")]
-    &x86_64::avx512bw::KERNELS,
+    &x86_64::avx512::vnni::KERNELS,
+    #[cfg(target_arch = "x86_64")]
+    &x86_64::avx512::bw::KERNELS,
     #[cfg(target_arch = "x86_64")]
     &x86_64::avx2::KERNELS,
     &scalar::KERNELS,
@@ -32,7 +34,7 @@ pub const ISA_VARIABLE: &str = "VICINAL_ISA";
 pub enum SelectError {
     /// The name is not a known instruction set.
     #[error(
-        "instruction set `{0}` is unknown; use `scalar`, `neon`, `avx2`, `avx512bw`, `avx512` or `avx512bf16`, or leave VICINAL_ISA unset"
+        "instruction set `{0}` is unknown; use `scalar`, `neon`, `avx2`, `avx512bw`, `avx512vnni`, `avx512` or `avx512bf16`, or leave VICINAL_ISA unset"
     )]
     Unknown(String),
     /// The instruction set is known, but this CPU or build cannot run it.
@@ -90,8 +92,15 @@ pub fn kernels() -> &'static Kernels {
 }
 
 impl Isa {
-    pub(crate) const ALL: [Self; 6] =
-        [Self::Avx512Bf16, Self::Avx512, Self::Avx512Bw, Self::Avx2, Self::Neon, Self::Scalar];
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Avx512Bf16,
+        Self::Avx512,
+        Self::Avx512Vnni,
+        Self::Avx512Bw,
+        Self::Avx2,
+        Self::Neon,
+        Self::Scalar,
+    ];
 
     /// The name in [`ISA_VARIABLE`], logs and messages.
     pub fn name(self) -> &'static str {
@@ -100,6 +109,7 @@ impl Isa {
             Self::Neon => "neon",
             Self::Avx2 => "avx2",
             Self::Avx512Bw => "avx512bw",
+            Self::Avx512Vnni => "avx512vnni",
             Self::Avx512 => "avx512",
             Self::Avx512Bf16 => "avx512bf16",
         }
@@ -112,13 +122,17 @@ impl Isa {
             #[cfg(target_arch = "x86_64")]
             Self::Avx2 => x86_64::avx2::is_detected(),
             #[cfg(target_arch = "x86_64")]
-            Self::Avx512Bw => x86_64::avx512bw::is_detected(),
+            Self::Avx512Bw => x86_64::avx512::bw::is_detected(),
+            #[cfg(target_arch = "x86_64")]
+            Self::Avx512Vnni => x86_64::avx512::vnni::is_detected(),
             #[cfg(target_arch = "x86_64")]
             Self::Avx512 => x86_64::avx512::is_detected(),
             #[cfg(target_arch = "x86_64")]
             Self::Avx512Bf16 => x86_64::avx512::brains::is_detected(),
             #[cfg(not(target_arch = "x86_64"))]
-            Self::Avx2 | Self::Avx512Bw | Self::Avx512 | Self::Avx512Bf16 => false,
+            Self::Avx2 | Self::Avx512Bw | Self::Avx512Vnni | Self::Avx512 | Self::Avx512Bf16 => {
+                false
+            }
             #[cfg(target_arch = "aarch64")]
             Self::Neon => aarch64::neon::is_detected(),
             #[cfg(not(target_arch = "aarch64"))]

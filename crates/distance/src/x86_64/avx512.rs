@@ -6,9 +6,12 @@
 //! once, because an addition takes four cycles, (4) the tail is loaded under a
 //! mask whose zeros add nothing.
 //!
-//! A second table adds the bfloat16 product, which some of these CPUs lack: see [`brains`].
+//! Each kernel enables only the features that it may use, so that older CPUs share it: see [`bw`]
+//! and [`vnni`]. Another table adds the bfloat16 product: see [`brains`].
 
+mod bits;
 pub(crate) mod brains;
+pub(crate) mod bw;
 mod codes;
 mod fastscan;
 mod halves;
@@ -17,6 +20,7 @@ mod packed;
 mod signs;
 mod tiles;
 mod transform;
+pub(crate) mod vnni;
 
 use crate::kernels::{Isa, Kernel, Kernels, ROWS_AHEAD};
 use crate::prefetch::prefetch;
@@ -40,12 +44,20 @@ const TABLE: Kernels = Kernels {
     dot_i8: kernel!(dot_i8, Some(&tiles::DOT_I8)),
     l2_u8: kernel!(l2_u8, Some(&tiles::L2_U8)),
     dot_u8: kernel!(dot_u8, Some(&tiles::DOT_U8)),
-    hamming: kernel!(hamming, None),
-    jaccard: kernel!(codes::jaccard, None),
+    hamming: kernel!(
+        "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq",
+        hamming,
+        None
+    ),
+    jaccard: kernel!(
+        "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq",
+        codes::jaccard,
+        None
+    ),
     l2_u4: kernel!(codes::l2_u4, None),
     dot_u4: kernel!(codes::dot_u4, None),
     bit_dot: codes::bit_dot,
-    bit_keys: super::avx512bw::bit_keys,
+    bit_keys: bits::bit_keys,
     packed_keys: packed::packed_keys,
     table_sum: scalar::codes::table_sum,
     table_sum_rows: scalar::codes::table_sum_rows,
@@ -66,19 +78,13 @@ const TABLE: Kernels = Kernels {
 };
 
 pub(crate) fn is_detected() -> bool {
-    super::avx2::is_detected()
-        && is_x86_feature_detected!("avx512f")
-        && is_x86_feature_detected!("avx512bw")
-        && is_x86_feature_detected!("avx512dq")
-        && is_x86_feature_detected!("avx512vl")
-        && is_x86_feature_detected!("avx512vnni")
-        && is_x86_feature_detected!("avx512vpopcntdq")
+    vnni::is_detected() && is_x86_feature_detected!("avx512vpopcntdq")
 }
 
 /// Generates all call shapes of a pair kernel, compiling the loops over rows together with it.
 macro_rules! kernel {
     ($pair:path, $tiles:expr) => {
-        kernel!("avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq", $pair, $tiles)
+        kernel!("avx512f,avx512bw,avx512dq,avx512vl,avx512vnni", $pair, $tiles)
     };
     ($features:literal, $pair:path, $tiles:expr) => {{
         #[target_feature(enable = $features)]
@@ -115,7 +121,7 @@ fn first(count: usize) -> u64 {
 ///
 /// `load` gets a pointer and a mask of the elements that are valid there.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn floats<const BYTES: usize>(
     a: &[u8],
     b: &[u8],
@@ -150,7 +156,7 @@ fn floats<const BYTES: usize>(
 
 /// Sums `step` over blocks of 32 bytes widened to 16 bits.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn integers(
     a: &[u8],
     b: &[u8],
@@ -185,7 +191,7 @@ fn integers(
 /// # Safety
 /// `at` must point to a readable float for every set bit of the mask.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 unsafe fn load_f32(at: *const u8, mask: __mmask16) -> __m512 {
     // SAFETY: guaranteed by the caller; this load needs no alignment.
     unsafe { _mm512_maskz_loadu_ps(mask, at.cast()) }
@@ -194,7 +200,7 @@ unsafe fn load_f32(at: *const u8, mask: __mmask16) -> __m512 {
 /// # Safety
 /// `at` must point to a readable half for every set bit of the mask.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 unsafe fn load_f16(at: *const u8, mask: __mmask16) -> __m512 {
     // SAFETY: guaranteed by the caller; this load needs no alignment.
     _mm512_cvtph_ps(unsafe { _mm256_maskz_loadu_epi16(mask, at.cast()) })
@@ -205,7 +211,7 @@ unsafe fn load_f16(at: *const u8, mask: __mmask16) -> __m512 {
 /// # Safety
 /// `at` must point to a readable bfloat16 for every set bit of the mask.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 unsafe fn load_bf16(at: *const u8, mask: __mmask16) -> __m512 {
     // SAFETY: guaranteed by the caller; this load needs no alignment.
     let halves = unsafe { _mm256_maskz_loadu_epi16(mask, at.cast()) };
@@ -213,14 +219,14 @@ unsafe fn load_bf16(at: *const u8, mask: __mmask16) -> __m512 {
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn l2_step(sum: __m512, a: __m512, b: __m512) -> __m512 {
     let difference = _mm512_sub_ps(a, b);
     _mm512_fmadd_ps(difference, difference, sum)
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn l2_step_integer(sum: __m512i, a: __m512i, b: __m512i) -> __m512i {
     let difference = _mm512_sub_epi16(a, b);
     _mm512_dpwssd_epi32(sum, difference, difference)
@@ -230,7 +236,7 @@ fn l2_step_integer(sum: __m512i, a: __m512i, b: __m512i) -> __m512i {
 macro_rules! float_kernel {
     ($name:ident, $bytes:literal, $load:ident, $step:expr) => {
         #[inline]
-        #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+        #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
         fn $name(a: &[u8], b: &[u8]) -> f32 {
             // SAFETY: `floats` passes a pointer to a block with the full mask, or
             // to a tail with the mask of its elements.
@@ -245,40 +251,40 @@ float_kernel!(l2_bf16, 32, load_bf16, |sum, a, b| l2_step(sum, a, b));
 float_kernel!(dot_bf16, 32, load_bf16, |sum, a, b| _mm512_fmadd_ps(a, b, sum));
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn l2_i8(a: &[u8], b: &[u8]) -> f32 {
     let widen = |bytes| _mm512_cvtepi8_epi16(bytes);
     integers(a, b, widen, |sum, a, b| l2_step_integer(sum, a, b)) as f32
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn dot_i8(a: &[u8], b: &[u8]) -> f32 {
     dot_i8_sum(a, b) as f32
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn dot_i8_sum(a: &[u8], b: &[u8]) -> i32 {
     let widen = |bytes| _mm512_cvtepi8_epi16(bytes);
     integers(a, b, widen, |sum, a, b| _mm512_dpwssd_epi32(sum, a, b))
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn l2_u8(a: &[u8], b: &[u8]) -> f32 {
     let widen = |bytes| _mm512_cvtepu8_epi16(bytes);
     integers(a, b, widen, |sum, a, b| l2_step_integer(sum, a, b)) as f32
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn dot_u8(a: &[u8], b: &[u8]) -> f32 {
     dot_u8_sum(a, b) as f32
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn dot_u8_sum(a: &[u8], b: &[u8]) -> i32 {
     let widen = |bytes| _mm512_cvtepu8_epi16(bytes);
     integers(a, b, widen, |sum, a, b| _mm512_dpwssd_epi32(sum, a, b))

@@ -6,7 +6,7 @@ use std::arch::x86_64::*;
 
 /// Calls `step` with 64 bytes of both inputs at a time, padding the tail with zeros.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn blocks(a: &[u8], b: &[u8], mut step: impl FnMut(__m512i, __m512i)) {
     let ((a, a_tail), (b, b_tail)) = (a.as_chunks::<64>(), b.as_chunks::<64>());
     for (a, b) in a.iter().zip(b) {
@@ -28,7 +28,7 @@ fn blocks(a: &[u8], b: &[u8], mut step: impl FnMut(__m512i, __m512i)) {
 
 /// Sums `step` over the low and the high nibbles.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn nibbles(a: &[u8], b: &[u8], step: impl Fn(__m512i, __m512i, __m512i) -> __m512i) -> f32 {
     let nibble = _mm512_set1_epi8(15);
     let (mut low, mut high) = (_mm512_setzero_si512(), _mm512_setzero_si512());
@@ -44,7 +44,7 @@ fn nibbles(a: &[u8], b: &[u8], step: impl Fn(__m512i, __m512i, __m512i) -> __m51
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 pub(super) fn l2_u4(a: &[u8], b: &[u8]) -> f32 {
     nibbles(a, b, |sum, a, b| {
         let difference = _mm512_abs_epi8(_mm512_sub_epi8(a, b));
@@ -53,7 +53,7 @@ pub(super) fn l2_u4(a: &[u8], b: &[u8]) -> f32 {
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 pub(super) fn dot_u4(a: &[u8], b: &[u8]) -> f32 {
     nibbles(a, b, |sum, a, b| _mm512_dpbusd_epi32(sum, a, b))
 }
@@ -71,7 +71,7 @@ pub(super) fn jaccard(a: &[u8], b: &[u8]) -> f32 {
 
 /// The sum of the lanes, each a number of bits in a vector.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn total(bits: __m512i) -> u32 {
     #[expect(clippy::cast_possible_truncation, reason = "vectors have fewer than 2^32 bits")]
     #[expect(clippy::cast_sign_loss, reason = "a number of bits is not negative")]

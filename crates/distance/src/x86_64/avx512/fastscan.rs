@@ -11,7 +11,7 @@ use std::arch::x86_64::*;
 const STRETCH_GROUPS: usize = 256;
 const _: () = assert!(STRETCH_GROUPS * 255 <= u16::MAX as usize, "sums fit 16 bits");
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(crate) fn fastscan(codes: &[u8], tables: &[u8], sums: &mut [u32; 32]) {
     let (codes, tables) = (codes.as_chunks::<64>().0, tables.as_chunks::<64>().0);
     let stretches = codes.chunks(STRETCH_GROUPS / 4).zip(tables.chunks(STRETCH_GROUPS / 4));
@@ -30,7 +30,7 @@ pub(crate) fn fastscan(codes: &[u8], tables: &[u8], sums: &mut [u32; 32]) {
 
 /// The sums of all lanes over at most [`STRETCH_GROUPS`] groups.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 fn stretch(codes: &[[u8; 64]], tables: &[[u8; 64]]) -> __m512i {
     let nibble = _mm512_set1_epi8(15);
     let mut mixed = [_mm512_setzero_si512(); 2];
@@ -56,7 +56,7 @@ fn stretch(codes: &[[u8; 64]], tables: &[[u8; 64]]) -> __m512i {
 
 /// Adds the quarters of two registers in pairs: [a0 + a2, a1 + a3, b0 + b2, b1 + b3].
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 fn fold_pairs(a: __m512i, b: __m512i) -> __m512i {
     _mm512_add_epi16(
         _mm512_shuffle_i32x4::<0b01_00_01_00>(a, b),
@@ -66,7 +66,7 @@ fn fold_pairs(a: __m512i, b: __m512i) -> __m512i {
 
 /// Adds neighbouring quarters: [a0 + a1, a2 + a3, b0 + b1, b2 + b3].
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 fn fold(a: __m512i, b: __m512i) -> __m512i {
     _mm512_add_epi16(
         _mm512_shuffle_i32x4::<0b10_00_10_00>(a, b),
@@ -87,7 +87,7 @@ const ORDER: __m512i = {
 };
 
 /// Sixteen lanes at a time; a comparison's mask is the answer.
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(crate) fn least_keys(sums: &[u32; 32], facts: &Facts<'_>, keys: &mut [f32; 32]) -> u32 {
     let (base, bound) = (_mm512_set1_ps(facts.base), _mm512_set1_ps(facts.bound));
     let (step, offset) = (_mm512_set1_ps(facts.step), _mm512_set1_ps(facts.offset));
@@ -116,7 +116,7 @@ pub(crate) fn least_keys(sums: &[u32; 32], facts: &Facts<'_>, keys: &mut [f32; 3
 
 /// A mask adds a value to four of the first eight sums. The other eight are the first eight plus
 /// the last value. On Zen 4, sixteen sums at once take 1.7 times as long.
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(crate) fn subset_sums(values: &[f32], out: &mut [f32]) {
     const INCLUDED: [__mmask8; 3] = [0xaa, 0xcc, 0xf0];
     for (values, out) in values.as_chunks::<4>().0.iter().zip(out.as_chunks_mut::<16>().0) {

@@ -8,7 +8,7 @@ use std::arch::x86_64::*;
 
 /// Sums `step` over blocks of eight elements of 16 bytes in all.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn halves(a: &[u8], b: &[u8], step: impl Fn(__m256, __m256, __m256) -> __m256) -> f32 {
     let ((a, a_tail), (b, b_tail)) = (a.as_chunks::<16>(), b.as_chunks::<16>());
     let ((a_quads, a_rest), (b_quads, b_rest)) = (a.as_chunks::<4>(), b.as_chunks::<4>());
@@ -38,7 +38,7 @@ fn halves(a: &[u8], b: &[u8], step: impl Fn(__m256, __m256, __m256) -> __m256) -
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 pub(super) fn l2_f16(a: &[u8], b: &[u8]) -> f32 {
     halves(a, b, |sum, a, b| {
         let difference = _mm256_sub_ps(a, b);
@@ -47,7 +47,7 @@ pub(super) fn l2_f16(a: &[u8], b: &[u8]) -> f32 {
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 pub(super) fn dot_f16(a: &[u8], b: &[u8]) -> f32 {
     halves(a, b, |sum, a, b| _mm256_fmadd_ps(a, b, sum))
 }

@@ -6,7 +6,7 @@
 
 use std::arch::x86_64::*;
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
     let new = _mm512_set1_epi64(number.cast_signed());
     let mut end = numbers.len() - 1;
@@ -43,7 +43,7 @@ pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
 }
 
 /// Sixteen keys at a time; a comparison's mask is a quarter of the word.
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(crate) fn at_most(keys: &[f32], bound: f32, words: &mut [u64]) {
     let (blocks, rest) = keys.as_chunks::<64>();
     let (words, last) = words.split_at_mut(blocks.len());

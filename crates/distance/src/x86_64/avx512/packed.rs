@@ -5,6 +5,8 @@
 //! zeros cancel whichever values they meet. (4) With one view, four codes share the loads of the
 //! values, the adding of lanes, and the arithmetic of their keys.
 
+pub(super) mod pairs;
+
 use super::first;
 use crate::kernels::packed::{
     PACKED_SPARE_BYTES, PackedBits, PackedCodes, PackedQuery, keys_by_bits, level_max,
@@ -12,7 +14,7 @@ use crate::kernels::packed::{
 use crate::x86_64::fours;
 use std::arch::x86_64::*;
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 pub(super) fn packed_keys(
     query: &PackedQuery<'_>,
     codes: PackedCodes<'_>,
@@ -30,9 +32,15 @@ pub(super) fn packed_keys(
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn products<const BITS: usize>(levels: [&[u8]; 4], values: &[u8]) -> __m128i {
-    let [a, b, c, d] = sums::<BITS, 4>(levels, values);
+    totals(sums::<BITS, 4>(levels, values))
+}
+
+/// The sum of the lanes of each register.
+#[inline]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
+fn totals([a, b, c, d]: [__m512i; 4]) -> __m128i {
     let pairs = |a, b| _mm512_add_epi32(_mm512_unpacklo_epi32(a, b), _mm512_unpackhi_epi32(a, b));
     let (ab, cd) = (pairs(a, b), pairs(c, d));
     let sum = _mm512_add_epi32(_mm512_unpacklo_epi64(ab, cd), _mm512_unpackhi_epi64(ab, cd));
@@ -41,14 +49,14 @@ fn products<const BITS: usize>(levels: [&[u8]; 4], values: &[u8]) -> __m128i {
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn product<const BITS: usize>(levels: &[u8], values: &[u8]) -> i32 {
     _mm512_reduce_add_epi32(sums::<BITS, 1>([levels], values)[0])
 }
 
 /// The products of some codes of one length, each still spread over the lanes.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn sums<const BITS: usize, const CODES: usize>(
     levels: [&[u8]; CODES],
     values: &[u8],
@@ -60,9 +68,7 @@ fn sums<const BITS: usize, const CODES: usize>(
     let shift = _mm_cvtsi64_si128(BITS as i64);
     let mut sums = [[_mm512_setzero_si512(); CODES]; 2];
     for next in (0..len).step_by(64) {
-        // The tail ends with the levels, because a load also waits for the lines that it masks out.
-        let at = next.min(len.saturating_sub(64));
-        let there = if len < 64 { first(len) } else { u64::MAX << (next - at) };
+        let (at, there) = block(next, len);
         for (code, levels) in levels.iter().enumerate() {
             // SAFETY: `at` is within the levels, and the mask lets through only bytes that are too.
             let mut bytes =
@@ -83,4 +89,12 @@ fn sums<const BITS: usize, const CODES: usize>(
         *even = _mm512_add_epi32(*even, odd);
     }
     even
+}
+
+/// Where the load of the levels from `next` on begins, and its mask. The tail ends with the `len`
+/// levels, because a load also waits for the lines that it masks out.
+#[inline]
+fn block(next: usize, len: usize) -> (usize, u64) {
+    let at = next.min(len.saturating_sub(64));
+    (at, if len < 64 { first(len) } else { u64::MAX << (next - at) })
 }

@@ -5,7 +5,7 @@
 use crate::kernels::{Estimate, Way};
 use std::arch::x86_64::*;
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(crate) fn way(from: &[f32], to: &[f32], signs: &mut [u8]) -> Way {
     let mut sums = [_mm512_setzero_ps(); 4];
     let blocks = from.as_chunks::<16>().0.iter().zip(to.as_chunks::<16>().0);
@@ -25,7 +25,7 @@ pub(crate) fn way(from: &[f32], to: &[f32], signs: &mut [u8]) -> Way {
     Way { squared, absolute, from_dot, signed_from }
 }
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(crate) fn estimates(
     sums: &[u32; 32],
     adds: &[f32; 32],

@@ -51,7 +51,7 @@ pub(crate) static DOT_I8: Tiles = Tiles { query_addend: Some(dot_addend_i8), sum
 /// # Safety
 /// As for [`Pack`](crate::tiles::Pack).
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 unsafe fn pack(
     vectors: &[u8],
     row_bytes: usize,
@@ -85,7 +85,7 @@ unsafe fn pack(
 
 /// Turns rows of words into columns.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn transpose(rows: &mut [__m512i; LANES]) {
     // Four by four words in each quarter of the registers.
     for quad in rows.as_chunks_mut::<4>().0 {
@@ -124,7 +124,7 @@ macro_rules! pack_floats {
     ($name:ident, $bytes:literal, $load:ident) => {
         /// # Safety
         /// As for [`Pack`](crate::tiles::Pack).
-        #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+        #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
         unsafe fn $name(vectors: &[u8], row_bytes: usize, room: Panels<'_>) {
             // SAFETY: the mask selects only the valid elements at the pointer.
             let load = |at, bytes| _mm512_castps_si512(unsafe { $load(at, lanes(bytes / $bytes)) });
@@ -142,7 +142,7 @@ pack_floats!(pack_bf16, 2, load_bf16);
 ///
 /// # Safety
 /// As for [`Pack`](crate::tiles::Pack).
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 unsafe fn pack_bytes<const FLIP: i8>(vectors: &[u8], row_bytes: usize, room: Panels<'_>) {
     let load = |at: *const u8, bytes| {
         let mask = if bytes >= 64 { __mmask64::MAX } else { first(bytes) };
@@ -160,7 +160,7 @@ unsafe fn pack_bytes<const FLIP: i8>(vectors: &[u8], row_bytes: usize, room: Pan
 /// The tile has [`Tiles`]' shape and `QUERIES` and `PANELS` are its counts; `out`
 /// has a place for each pair.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 unsafe fn sum<const QUERIES: usize, const PANELS: usize>(
     tile: &Tile<'_>,
     out: &mut [f32],
@@ -216,7 +216,7 @@ macro_rules! tile_kernel {
     ($name:ident, $step:expr, $finish:expr) => {
         /// # Safety
         /// As for [`sum`].
-        #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+        #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
         unsafe fn $name(tile: &Tile<'_>, out: &mut [f32]) {
             // SAFETY: guaranteed by the caller; the counts match the tile.
             unsafe {
@@ -256,60 +256,60 @@ tile_kernel!(l2_i8, |sum, row, query| _mm512_dpbusd_epi32(sum, row, query), |sum
 });
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn floats(sum: __m512i) -> __m512 {
     _mm512_castsi512_ps(sum)
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn l2_float(sum: __m512i, row: __m512i, query: __m512i) -> __m512i {
     let difference = _mm512_sub_ps(floats(row), floats(query));
     _mm512_castps_si512(_mm512_fmadd_ps(difference, difference, floats(sum)))
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn dot_float(sum: __m512i, row: __m512i, query: __m512i) -> __m512i {
     _mm512_castps_si512(_mm512_fmadd_ps(floats(row), floats(query), floats(sum)))
 }
 
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn squares(products: __m512i, row: __m512i, query: __m512i) -> __m512 {
     let sum = _mm512_sub_epi32(_mm512_add_epi32(row, query), _mm512_slli_epi32::<1>(products));
     _mm512_cvtepi32_ps(sum)
 }
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn square_u8(vector: &[u8]) -> i32 {
     dot_u8_sum(vector, vector)
 }
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn square_i8(vector: &[u8]) -> i32 {
     dot_i8_sum(vector, vector)
 }
 
 /// Corrects the product for the 128 subtracted from the rows' bytes.
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn dot_addend_u8(query: &[u8]) -> i32 {
     query.iter().fold(0i32, |sum, &byte| sum.wrapping_add(i32::from(byte))).wrapping_mul(128)
 }
 
 /// Corrects the product for the 128 added to the rows' bytes.
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn dot_addend_i8(query: &[u8]) -> i32 {
     let sum = query.iter().fold(0i32, |sum, byte| sum.wrapping_add(byte.cast_signed().into()));
     sum.wrapping_mul(-128)
 }
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn l2_addend_u8(query: &[u8]) -> i32 {
     square_u8(query).wrapping_sub(dot_addend_u8(query).wrapping_mul(2))
 }
 
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
 fn l2_addend_i8(query: &[u8]) -> i32 {
     square_i8(query).wrapping_sub(dot_addend_i8(query).wrapping_mul(2))
 }

@@ -1,20 +1,7 @@
-//! Kernels for x86-64 with AVX-512 F, BW, DQ and VL, but neither VNNI nor VPOPCNTDQ.
-//!
-//! Uses AVX2's table, except where masks over 64 bytes help.
+//! The keys of 1-bit codes with AVX-512.
 
-use super::avx2;
-use crate::kernels::{Isa, Kernels, Levels, RECORDS_AT_ONCE};
+use crate::kernels::{Levels, RECORDS_AT_ONCE};
 use std::arch::x86_64::*;
-
-pub(crate) static KERNELS: Kernels = Kernels { isa: Isa::Avx512Bw, bit_keys, ..avx2::TABLE };
-
-pub(crate) fn is_detected() -> bool {
-    avx2::is_detected()
-        && is_x86_feature_detected!("avx512f")
-        && is_x86_feature_detected!("avx512bw")
-        && is_x86_feature_detected!("avx512dq")
-        && is_x86_feature_detected!("avx512vl")
-}
 
 /// Plainly: the sum of the levels whose bit is set in the code. The code's bits serve as the mask
 /// for adding 64 levels.
