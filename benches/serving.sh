@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Measures the searches that applications send, over gRPC with default settings: k of 1, 10 and 100,
 # with returned columns, and under filters with a new value in every request. It does so at rest,
-# while rows are written, and with growing rows. Then Qdrant's engine, Milvus and pgvector get the
-# same searches. Prints tables, and draws DIR/SET/peers.svg.
+# while rows are written, and with growing rows. Then Qdrant's engine, Milvus, pgvector and Redis get
+# the same searches. Prints tables, and draws DIR/SET/peers.svg.
 #
 #   VICINAL_DATASETS=FOLDER benches/serving.sh DIR [--sets NAME…] [--parts NAME…] [--help]
 #
@@ -12,6 +12,7 @@
 # FOLDER has sift1m, wordnet384 and SciFact. Models come from huggingface.co. VICINAL names the
 # program, and OLD another one that is measured in turn with it. PG_BIN names the folder with
 # initdb and pg_ctl of a PostgreSQL that has pgvector. Milvus gets a network of its own by `unshare`.
+# REDIS names the server of Redis 8, if that is not the `redis-server` on the path.
 set -euo pipefail
 # shellcheck source=benches/stage.sh
 source "$(dirname "${BASH_SOURCE[0]}")/stage.sh"

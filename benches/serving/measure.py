@@ -13,8 +13,8 @@ from files import FILTERED, METRICS, PLAIN, UNFILTERED, Case, Files
 from server import Report, Server
 
 CPU = "server_cpu_us_per_query"
-PARTS = ["plain", "filters", "writes", "growing", "qdrant", "milvus", "pgvector"]
-PEERS = {"qdrant": "Qdrant's engine", "milvus": "Milvus", "pgvector": "pgvector"}
+PARTS = ["plain", "filters", "writes", "growing", "qdrant", "milvus", "pgvector", "redis"]
+PEERS = {"qdrant": "Qdrant's engine", "milvus": "Milvus", "pgvector": "pgvector", "redis": "Redis"}
 ROUND_SECONDS = 2
 
 
@@ -128,6 +128,9 @@ class Run:
 
         found = {"Vicinal": {name: (cpu_us, 1.0) for name, cpu_us in self.cpu_us.items()}}
         for name in names:
+            if name == "redis" and self.files.metric != "cosine":
+                say(f"{self.name} is not for Redis, which has only cosine")
+                continue
             say(f"{self.name} in {name}")
             line = [sys.executable, "-B", str(Path(__file__).with_name("peer.py")), name]
             if name == "milvus":

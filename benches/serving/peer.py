@@ -1,6 +1,6 @@
-"""Gives one peer the rows and searches of a set: peer.py qdrant|milvus|pgvector FOLDER.
+"""Gives one peer the rows and searches of a set: peer.py qdrant|milvus|pgvector|redis FOLDER.
 
-Each peer has a graph of m 16, and its own indexes on the filtered fields. One client searches with
+Each peer has a graph of m 16, and its own indexes on the filtered fields if it has such. One client searches with
 more and more effort until the recall is 0.95. The CPU time there, and the recall, go to NAME.json.
 """
 
@@ -241,6 +241,64 @@ def pgvector(folder: Path, base: Floats, rows: Rows, metric: str) -> Iterator[Pe
         yield Peer(request, lambda: int(times.read_text().split()[0]) / 1e9)
 
 
+REDIS_FILTERS = {
+    "tenant": ".tenant == {t}",
+    "stamp": ".stamp > {s}",
+    "tenant and stamp": ".tenant == {t} and .stamp > {s}",
+    "readers": ".first_reader in {g} or .second_reader in {g}",
+    "not ids": "not (.id in {ids})",
+    "JSON author and year": ".author == {a} and .year >= {y}",
+    "JSON source": ".source == {s}",
+}
+
+
+@contextmanager
+def redis_server(folder: Path) -> Iterator[tuple[Any, int]]:
+    """A connection to a Redis that listens only on a socket in its folder, and its process."""
+    import redis
+
+    program, socket = os.environ.get("REDIS", "redis-server"), folder / "socket"
+    if not shutil.which(program):
+        sys.exit("set REDIS to the server of Redis 8, or leave out redis")
+    line = [program, "--port", "0", "--unixsocket", str(socket), "--save", ""]
+    with subprocess.Popen(line, cwd=folder, stdout=subprocess.DEVNULL) as server:
+        try:
+            while not socket.exists() and server.poll() is None:
+                time.sleep(0.1)
+            yield redis.Redis(unix_socket_path=str(socket), protocol=2), server.pid
+        finally:
+            server.kill()
+
+
+@contextmanager
+def vector_set(folder: Path, base: Floats, rows: Rows, metric: str) -> Iterator[Peer]:
+    """A vector set of Redis: 8-bit codes by cosine, and flat attributes without an index."""
+    assert metric == "cosine"
+    with redis_server(folder) as (db, process):
+        for some, of in batches(base, rows):
+            adding = db.pipeline(transaction=False)
+            for vector, id, tenant, stamp, readers, meta in zip(some, *of.values(), strict=True):
+                own = {"id": id, "tenant": tenant, "stamp": stamp} | meta
+                own |= {"first_reader": readers[0], "second_reader": readers[1]}
+                words = ["SETATTR", json.dumps(own), "M", 16, "EF", 128]
+                adding.execute_command("VADD", "rows", "FP32", vector.tobytes(), id, *words)
+            adding.execute()
+
+        def request(
+            case: Case, query: Floats, values: Values, effort: int
+        ) -> Callable[[], list[int]]:
+            words = ["VSIM", "rows", "FP32", query.tobytes(), "COUNT", case.k, "EF", effort]
+            words += ["NOTHREAD", *(["WITHATTRIBS"] if case.columns else [])]
+            if values:
+                spelled = {name: json.dumps(value) for name, value in values.items()}
+                # By default it gives up after a hundred candidates for each result.
+                words += ["FILTER", REDIS_FILTERS[case.kind.name].format(**spelled), "FILTER-EF", 0]
+            return lambda: [int(id) for id in db.execute_command(*words)[:: 1 + bool(case.columns)]]
+
+        times = Path(f"/proc/{process}/schedstat")
+        yield Peer(request, lambda: int(times.read_text().split()[0]) / 1e9)
+
+
 def measure(peer: Peer, files: Files, case: Case) -> tuple[float, float]:
     """Returns the CPU µs of a search at recall 0.95, or at the best recall if that is lower."""
     queries = np.load(files.folder / "queries.npy")[:JUDGED_FILTERED]
@@ -271,7 +329,7 @@ def measure(peer: Peer, files: Files, case: Case) -> tuple[float, float]:
 def main() -> None:
     name, files = sys.argv[1], Files(Path(sys.argv[2]))
     base, growing = (np.load(files.folder / f"{state}.npy") for state in ("sealed", "growing"))
-    start = {"qdrant": qdrant, "milvus": milvus, "pgvector": pgvector}[name]
+    start = {"qdrant": qdrant, "milvus": milvus, "pgvector": pgvector, "redis": vector_set}[name]
     with (
         tempfile.TemporaryDirectory() as folder,
         start(Path(folder), base, Rows(len(base) + len(growing)), files.metric) as peer,

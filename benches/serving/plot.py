@@ -5,8 +5,8 @@ from pathlib import Path
 import matplotlib.pyplot as plt
 from matplotlib.ticker import FuncFormatter
 
-COLOURS = ["#0b6e4f", "#c44536", "#3d6fb6", "#8a7b3c"]
-MARKERS = "oDs^"
+COLOURS = ["#0b6e4f", "#c44536", "#3d6fb6", "#8a7b3c", "#7a4fa3"]
+MARKERS = "oDs^v"
 
 
 def plot(found: dict[str, dict[str, tuple[float, float]]], name: str, path: Path) -> None:
