@@ -7,6 +7,9 @@
 //! all segments that fit into one are merged, because searching one segment costs less than half as
 //! much as searching four.
 //!
+//! While writes continue, a rewrite takes smaller segments along. Most hold the rows that replaced the
+//! deleted ones. These go straight into the large graph, and get no index of their own first.
+//!
 //! The segments of a [load](crate::Load) have no index yet. All that fit are merged at once, so that
 //! their rows are linked once.
 
@@ -59,6 +62,9 @@ pub struct SegmentFigures {
     pub dropped_bytes: u64,
     /// Whether its vectors were written for another metric, so that it should be written again.
     pub has_other_forms: bool,
+    /// Whether it waits for an index. It is not merged for being small, because searches would be
+    /// slow until that is done.
+    pub lacks_index: bool,
     /// Bytes of the largest column of ids or scalars, as the next file would have it.
     pub column_bytes: u64,
 }
@@ -118,7 +124,7 @@ pub fn choose_merge(
     target: SegmentTarget,
     writes: Writes,
 ) -> Option<Merge> {
-    deleted(segments, target)
+    deleted(segments, target, writes)
         .or_else(|| dropped(segments, target))
         .or_else(|| small(segments, target, writes))
 }
@@ -151,18 +157,38 @@ pub(crate) fn choose_part<'a>(
     fitting_among(runs, target, LOADED_SEGMENTS_MAX)
 }
 
-fn deleted(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> {
+fn deleted(segments: &[SegmentFigures], target: SegmentTarget, writes: Writes) -> Option<Merge> {
     let mut heavy: Vec<_> = segments.iter().filter(|segment| segment.is_heavy()).collect();
     // Sort by the share of live rows, in millionths, because integers are totally ordered.
     heavy.sort_by_key(|segment| (segment.live_rows() * 1_000_000 / segment.rows, segment.id));
-    let fitting = rewritten(&heavy, target);
-    (!fitting.is_empty()).then(|| merge(fitting, MergeReason::Deleted))
+    let mut chosen = rewritten(&heavy, target);
+    if writes == Writes::Going {
+        chosen = with_smaller(chosen, segments, target);
+    }
+    (!chosen.is_empty()).then(|| merge(chosen, MergeReason::Deleted))
+}
+
+/// Adds the smallest other segments to a rewrite, as long as they have fewer rows in all.
+fn with_smaller<'a>(
+    mut chosen: Vec<&'a SegmentFigures>,
+    segments: &'a [SegmentFigures],
+    target: SegmentTarget,
+) -> Vec<&'a SegmentFigures> {
+    let mut others: Vec<_> = segments.iter().filter(|of| !chosen.contains(of)).collect();
+    others.sort_by_key(|segment| (segment.live_rows(), segment.id));
+    let mut room: u64 = chosen.iter().map(|of| of.live_rows()).sum();
+    chosen.extend(others.into_iter().take_while(|of| {
+        let fits = of.live_rows() < room;
+        room = room.saturating_sub(of.live_rows());
+        fits
+    }));
+    fitting(&chosen, target)
 }
 
 fn dropped(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> {
     let heavy: Vec<_> = segments
         .iter()
-        .filter(|segment| segment.has_many_dropped() || segment.has_other_forms)
+        .filter(|of| of.has_many_dropped() && !of.lacks_index || of.has_other_forms)
         .collect();
     let fitting = rewritten(&heavy, target);
     (!fitting.is_empty()).then(|| merge(fitting, MergeReason::Dropped))
@@ -175,7 +201,9 @@ fn rewritten<'a>(heavy: &[&'a SegmentFigures], target: SegmentTarget) -> Vec<&'a
 
 fn small(segments: &[SegmentFigures], target: SegmentTarget, writes: Writes) -> Option<Merge> {
     let is_small = |segment: &&SegmentFigures| {
-        segment.live_rows() < target.rows && segment.live_bytes() < target.bytes
+        segment.live_rows() < target.rows
+            && segment.live_bytes() < target.bytes
+            && !segment.lacks_index
     };
     let mut small: Vec<_> = segments.iter().filter(is_small).collect();
     small.sort_by_key(|segment| (segment.live_rows(), segment.id));

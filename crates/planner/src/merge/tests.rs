@@ -15,6 +15,7 @@ fn segments(rows: &[(u64, u64)]) -> Vec<SegmentFigures> {
         bytes: rows * 512,
         dropped_bytes: 0,
         has_other_forms: false,
+        lacks_index: false,
         column_bytes: 0,
     };
     (1..).zip(rows).map(figures).collect()
@@ -33,6 +34,7 @@ fn check_when(writes: Writes, rows: &[(u64, u64)], expected: Option<(&[u64], Mer
 
 #[test]
 fn segments_with_many_deleted_rows_are_written_anew() {
+    let check = |rows: &[(u64, u64)], expected| check_when(Writes::Quiet, rows, expected);
     let full = 262_144;
     check(&[(full, 0), (full, full / 5)], None);
     check(&[(full, 0), (full, full / 5 + 1)], Some((&[2], MergeReason::Deleted)));
@@ -53,6 +55,28 @@ fn segments_with_many_deleted_rows_are_written_anew() {
 }
 
 #[test]
+fn beside_writes_a_rewrite_takes_smaller_segments_along() {
+    let (heavy, rewrite) = ((80_000, 16_001), MergeReason::Deleted);
+    check(&[heavy, (16_000, 0), (33, 0), (900, 800)], Some((&[1, 2, 3, 4], rewrite)));
+    // They have fewer rows than the rewrite, and all fit into one segment.
+    check(&[heavy, (40_000, 0), (30_000, 0)], Some((&[1, 3], rewrite)));
+    check(&[(80_000, 0), (16_000, 4_000), (33, 0)], Some((&[2, 3], rewrite)));
+    check(&[(480_000, 100_000), (20_000, 0)], Some((&[1], rewrite)));
+    check_when(Writes::Quiet, &[heavy, (16_000, 0)], Some((&[1], rewrite)));
+}
+
+#[test]
+fn a_segment_without_its_index_joins_only_a_rewrite() {
+    let merged = |first, writes| {
+        let mut segments = segments(&[first, (16_000, 0)]);
+        segments[1].lacks_index = true;
+        choose_merge(&segments, TARGET, writes).map(|merge| merge.segments.len())
+    };
+    assert_eq!(merged((80_000, 16_001), Writes::Going), Some(2));
+    assert_eq!(merged((80_000, 0), Writes::Quiet), None);
+}
+
+#[test]
 fn columns_of_texts_that_no_array_could_hold_stay_apart() {
     let figures = |gib: [u64; 4]| {
         (1..).zip(gib).map(|(id, gib)| SegmentFigures {
@@ -62,6 +86,7 @@ fn columns_of_texts_that_no_array_could_hold_stay_apart() {
             bytes: 0,
             dropped_bytes: 0,
             has_other_forms: false,
+            lacks_index: false,
             column_bytes: gib << 30,
         })
     };
@@ -86,6 +111,7 @@ fn segments_of_which_much_is_dropped_are_written_anew_after_those_of_deleted_row
             bytes: rows * 500,
             dropped_bytes: rows * dropped,
             has_other_forms: false,
+            lacks_index: false,
             column_bytes: 0,
         };
         let figures: Vec<_> = (1..).zip(segments).map(figures).collect();
@@ -122,6 +148,7 @@ fn small_segments_wait_for_others_of_their_size() {
         bytes: 500 << 20,
         dropped_bytes: 0,
         has_other_forms: false,
+        lacks_index: false,
         column_bytes: 0,
     };
     assert_eq!(
@@ -177,7 +204,7 @@ proptest! {
             prop_assert!(merge.segments.len() == 1 || rows <= 400_000, "{merge:?} has {rows} rows");
             all.retain(|segment| !of_merge(segment));
             if rows > 0 {
-                let figures = SegmentFigures { id: SegmentId(next), rows, deleted_rows: 0, bytes: rows * 512, dropped_bytes: 0, has_other_forms: false, column_bytes: 0 };
+                let figures = SegmentFigures { id: SegmentId(next), rows, deleted_rows: 0, bytes: rows * 512, dropped_bytes: 0, has_other_forms: false, lacks_index: false, column_bytes: 0 };
                 all.push(figures);
             }
         }

@@ -256,7 +256,7 @@ impl Merges {
     }
 
     /// The next merge that fits on the disk and in memory. If a merge does not fit, the choice is
-    /// repeated without its largest segment.
+    /// repeated without its largest segment. Those that a rewrite only takes along go first.
     fn next_merge(&self, deletions: Deletions, writes: Writes) -> Option<Merge> {
         // The disk may be filling with segments that wait for the store.
         if self.base.view().has_far() && !self.due_moves().is_empty() {
@@ -291,7 +291,9 @@ impl Merges {
                 return Some(merge);
             }
             let merged = figures.iter().filter(|of| merge.segments.contains(&of.id));
-            let largest = merged.max_by_key(|of| of.live_bytes())?.id;
+            let is_along =
+                |of: &SegmentFigures| merge.reason == MergeReason::Deleted && !of.is_heavy();
+            let largest = merged.max_by_key(|of| (is_along(of), of.live_bytes()))?.id;
             figures.retain(|of| of.id != largest);
         }
     }
@@ -353,27 +355,24 @@ impl Merges {
         }
     }
 
-    /// The segments that may be merged. A segment that still waits for its index is left out,
-    /// because its rows would be scanned until the merge is done. The exception is a segment with
-    /// enough deleted rows to need a merge anyway. It is merged at once, or after the next flush if
-    /// that many rows were deleted since the last one.
+    /// The segments that may be merged. One with enough deleted rows is merged at once, or after the
+    /// next flush if that many rows were deleted since the last one.
     fn figures(&self, deletions: Deletions) -> Vec<SegmentFigures> {
-        let (view, settings) = (self.base.view(), self.base.settings());
-        let is_ready = |segment: &SegmentView| match segment {
-            SegmentView::Sealed(sealed) => {
+        let (view, mut ready, mut unindexed) = (self.base.view(), Vec::new(), Vec::new());
+        for segment in &view.segments {
+            let SegmentView::Sealed(sealed) = segment else { continue };
+            let id = sealed.file.id;
+            if !self.base.is_misplaced(sealed) && self.is_readable(sealed) && !self.is_merging(id) {
                 let rows = u64::from(sealed.file.rows.len());
                 let is_heavy = u64::from(sealed.deleted_count) * DELETED_ONE_IN > rows;
-                let is_ready = is_heavy
-                    || sealed.file.has_other_forms(&settings.schema)
-                    || self.indexes.has_vector_indexes(sealed);
-                let is_ready =
-                    is_ready && !self.base.is_misplaced(sealed) && self.is_readable(sealed);
-                (is_ready && !self.is_merging(sealed.file.id)).then_some(sealed.file.id)
+                ready.push(id);
+                unindexed
+                    .extend((!is_heavy && !self.indexes.has_vector_indexes(sealed)).then_some(id));
             }
-            SegmentView::Memory(_) => None,
-        };
-        let ready: Vec<_> = view.segments.iter().filter_map(is_ready).collect();
-        self.figures_of(&ready, deletions, deletions == Deletions::Durable)
+        }
+        let mut figures = self.figures_of(&ready, deletions, deletions == Deletions::Durable);
+        figures.iter_mut().for_each(|of| of.lacks_index = unindexed.contains(&of.id));
+        figures
     }
 
     /// The figures of some segments. With `waits`, those are left out whose deletions should be
@@ -408,6 +407,7 @@ impl Merges {
             column_bytes: ColumnSizes::largest(&[&of.view.file.sizes], scalars()),
             dropped_bytes: of.view.file.dropped_bytes(schema),
             has_other_forms: of.view.file.has_other_forms(schema),
+            lacks_index: false,
         });
         figures.collect()
     }

@@ -111,6 +111,7 @@ impl Merges {
             SegmentView::Sealed(of) => {
                 inputs.contains(&of.file.id)
                     && of.live_count() >= INTERIM_ROWS_MIN
+                    && of.retained.is_none()
                     && self.indexes.is_new(of)
             }
             SegmentView::Memory(_) => false,

@@ -110,6 +110,7 @@ impl Merges {
             deleted_rows: 0,
             bytes: whole.bytes / whole.rows * rows,
             dropped_bytes: 0,
+            lacks_index: false,
             has_other_forms: false,
             column_bytes: ColumnSizes::largest(&[&ColumnSizes::of(&window.file.rows)], scalars),
         })
