@@ -39,6 +39,8 @@ pub mod section {
     pub const GRAPH_REGIONS: u32 = 16;
     /// Compact graph: the handicap of hubs. It may be absent.
     pub const GRAPH_HANDICAP: u32 = 17;
+    /// Graph: the header of its lists, whose other sections are those of IVF. It may be absent.
+    pub const GRAPH_LISTS: u32 = 18;
     /// IVF: how many rows each list has and how far they reach.
     pub const IVF_LISTS: u32 = 20;
     /// IVF: the centroids of the lists.

@@ -158,6 +158,11 @@ impl Index {
         matches!(self.inner(), Self::Graph(graph) if graph.has_handicap())
     }
 
+    /// Whether it is a graph with lists for filters that some percent of the rows pass.
+    pub fn has_lists(&self) -> bool {
+        matches!(self.inner(), Self::Graph(graph) if graph.has_lists())
+    }
+
     /// Prepares a set of rows for faster searches, if this index can. Takes as long as a few
     /// searches.
     ///

@@ -64,6 +64,18 @@ impl Ivf {
         pool.install(|| build::build(params, vectors, centroids, progress, cancel))
     }
 
+    /// Builds the lists around centroids, on the pool it is called in.
+    pub(crate) fn around(
+        params: IvfParams,
+        vectors: &Vectors,
+        centroids: Vec<f32>,
+        progress: &Progress,
+        cancel: &Cancel,
+    ) -> Result<Self, IndexError> {
+        check(params, vectors)?;
+        build::build(params, vectors, Some(centroids), progress, cancel)
+    }
+
     /// The sample from which a build with these parameters learns its centroids.
     pub(crate) fn clustering(
         params: IvfParams,
@@ -130,6 +142,19 @@ impl Ivf {
         cancel: &Cancel,
     ) -> Result<Found, Stopped> {
         search::search(self, vectors, query, search, scratch, cancel)
+    }
+
+    /// Probes exactly `effort` lists, for a mask whose rows are strewn over all. `None` if the nearest
+    /// lists show that they are not, or have too few.
+    pub(crate) fn search_strewn(
+        &self,
+        vectors: &Vectors,
+        query: &[u8],
+        search: &Search<'_>,
+        scratch: &mut Memory<'_, IvfScratch>,
+        cancel: &Cancel,
+    ) -> Result<Option<Found>, Stopped> {
+        search::search_strewn(self, vectors, query, search, scratch, cancel)
     }
 
     /// Puts the parts together.

@@ -60,6 +60,7 @@ impl<'a> RecallCurves<'a> {
             rows,
             params,
             has_codes: params.has_records(),
+            has_lists: index.has_lists(),
             calibration: self.curves.first().map(vicinal_planner::Calibration::of),
             curves: &self.curves,
             filtered: None,

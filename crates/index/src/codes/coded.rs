@@ -73,6 +73,8 @@ pub(crate) struct Wanted<'a> {
     pub(crate) allowed: Option<&'a Bitmap>,
     pub(crate) within: f32,
     pub(crate) certainty: Certainty,
+    /// A mask that is asked only about the rows which their codes leave in.
+    pub(crate) late: Option<&'a Bitmap>,
 }
 
 /// How far below its estimate a key may lie.
@@ -310,6 +312,7 @@ impl Coded {
                 continue;
             }
             let passing = lower(&block, wanted.slackened(bound), &mut keys) & lanes;
+            let passing = wanted.late.map_or(passing, |late| allowed_of(&block, passing, late));
             if passing == 0 {
                 continue;
             }
@@ -378,7 +381,7 @@ impl Wanted<'_> {
 
 /// The lanes among the first `count` whose rows are allowed.
 #[inline]
-fn alive(block: &Block<'_>, count: usize, allowed: Option<&Bitmap>) -> u32 {
+pub(crate) fn alive(block: &Block<'_>, count: usize, allowed: Option<&Bitmap>) -> u32 {
     let first = if count >= LANES { u32::MAX } else { (1 << count) - 1 };
     let Some(allowed) = allowed else { return first };
     let words = allowed.words();
@@ -387,6 +390,19 @@ fn alive(block: &Block<'_>, count: usize, allowed: Option<&Bitmap>) -> u32 {
         bits | u32::from(bit == 1) << lane
     });
     bits & first
+}
+
+/// Those of a few lanes whose rows are allowed.
+#[inline]
+fn allowed_of(block: &Block<'_>, mut lanes: u32, allowed: &Bitmap) -> u32 {
+    let (rows, words, mut kept) = (block.rows(), allowed.words(), 0);
+    while lanes != 0 {
+        let (lane, row) = (lanes.trailing_zeros(), rows[lanes.trailing_zeros() as usize]);
+        let bit = words.get(row as usize / 64).map_or(0, |word| word >> (row % 64) & 1);
+        kept |= u32::from(bit == 1) << lane;
+        lanes &= lanes - 1;
+    }
+    kept
 }
 
 /// The lanes whose key is at most `bound`. Usually there are none, so the smallest key is checked

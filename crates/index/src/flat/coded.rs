@@ -68,6 +68,10 @@ const TRIED_ROWS: u32 = 4;
 /// sequentially.
 const SCATTERED_PART_MAX: f32 = 0.25;
 
+/// The part on disk from which on the reads may decide. Rows that the codes always rule out, and
+/// deleted ones, are the first that the system evicts.
+const ON_DISK_MUCH: f32 = 0.5;
+
 /// An index that looks at every row's code.
 #[derive(Clone, Debug)]
 pub struct FlatCoded {
@@ -109,10 +113,10 @@ impl FlatCoded {
     }
 
     /// Whether codes made by [`alone`](Self::alone) are faster than comparing with all rows. They
-    /// are slower if the remaining rows need scattered reads from disk.
+    /// are slower if much is only on disk, and the remaining rows need many scattered reads.
     pub fn pays(&self, vectors: &Vectors) -> bool {
         let pages = self.compared * (1.0 + 4_096.0 / vectors.vector_type().row_bytes() as f32);
-        !vectors.on_disk().is_any() || pages < SCATTERED_PART_MAX
+        vectors.on_disk().part() < ON_DISK_MUCH || pages < SCATTERED_PART_MAX
     }
 
     /// Codes rows on a pool, or by this thread.
@@ -158,7 +162,7 @@ impl FlatCoded {
             scratch.coded.begin(k);
             let certainty = Certainty::Always(self.deviations);
             let Search { allowed, within, .. } = *search;
-            let wanted = Wanted { vectors, query, allowed, within, certainty };
+            let wanted = Wanted { vectors, query, allowed, within, certainty, late: None };
             let looked = self.look(&wanted, &values, scratch, &mut work, cancel);
             pools.put_vector(values);
             search.cut(looked, &mut work)?;

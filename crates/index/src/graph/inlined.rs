@@ -25,6 +25,7 @@ mod hubs;
 mod islands;
 mod landmarks;
 mod links;
+mod lists;
 mod mask;
 mod origin;
 mod packed;
@@ -48,6 +49,7 @@ mod walk;
 
 use crate::duplicates::Duplicates;
 use crate::hot::Hot;
+use crate::ivf::Ivf;
 use crate::neighbors::Ranked;
 use crate::on_disk::OnDisk;
 use crate::pools::{Memory, Pools};
@@ -99,6 +101,7 @@ pub struct Graph {
     duplicates: Duplicates,
     /// The codes of all rows, for searches under filters that few rows pass.
     codes: ScanCodes,
+    lists: Option<Ivf>,
 }
 
 impl Graph {
@@ -150,6 +153,7 @@ impl Graph {
             + self.body.bytes()
             + self.origin.rotation.bytes()
             + self.duplicates.bytes()
+            + self.lists.as_ref().map_or(0, Ivf::bytes)
             + match &self.codes {
                 ScanCodes::Bits(codes) => codes.held_bytes(),
                 ScanCodes::Shared(vertices) => vertices.bytes().len(),
@@ -166,7 +170,7 @@ impl Graph {
         let order = self.hot_order().map_or(0, |order| order.bytes().len());
         let bits = if let ScanCodes::Bits(of) = &self.codes { of.words().bytes().len() } else { 0 };
         let shared = if let Body::Shared(shared) = &self.body { shared.codes.len() } else { 0 };
-        self.records.len() + bits + shared + order
+        self.records.len() + bits + shared + order + self.lists.as_ref().map_or(0, Ivf::hot_bytes)
     }
 
     /// The rows of the vertices, if they are worth a copy. A walk under a new filter reads thousands.
@@ -185,6 +189,9 @@ impl Graph {
         }
         if let Body::Shared(shared) = &mut copy.body {
             shared.codes = Hot::copy(&shared.codes, copied)?;
+        }
+        if let Some(lists) = &mut copy.lists {
+            *lists = lists.hot_copy(copied)?;
         }
         Some(copy)
     }
@@ -217,6 +224,10 @@ impl Graph {
 
     pub(crate) fn has_handicap(&self) -> bool {
         matches!(&self.body, Body::Shared(shared) if shared.handicap > 0.0)
+    }
+
+    pub(crate) fn has_lists(&self) -> bool {
+        self.lists.is_some()
     }
 
     /// Whether a row shares its vertex with another.
@@ -252,31 +263,50 @@ impl Graph {
             allowed_count: Some(passing),
             ..*search
         };
-        let mut work = Work::default();
         if k == 0 {
-            return Ok(Found { neighbors: Vec::new(), work });
+            return Ok(Found::default());
         }
         let way = Way::choose(&search, self.rows, passing);
-        let found = match way {
-            Way::Compare => None,
-            Way::Codes => {
-                let scratch = &mut scratch.part(|own| &mut own.coded);
-                Some(self.look(vectors, query, &search, scratch, &mut work, cancel)?)
+        let listed =
+            (way != Way::Compare).then(|| self.listed(vectors, query, &search, scratch, cancel));
+        let (found, is_walked) = match listed.transpose()?.flatten() {
+            Some(found) => (found, false),
+            None => {
+                (self.by_way(way, vectors, target, &search, scratch, cancel)?, way == Way::Walk)
             }
-            Way::Walk => self.walked(vectors, target, &search, scratch, &mut work, cancel)?,
-        };
-        let found = match found {
-            Some(neighbors) => Found { neighbors, work },
-            None => exact(vectors, query, &search, scratch.pools, work, cancel)?,
         };
         if search.competes && k < passing {
             scratch.rivals.add_answer(&found.neighbors, k);
         }
         // A walk has already reported its results to the rivals.
-        if search.competes && way != Way::Walk {
+        if search.competes && !is_walked {
             scratch.rivals.add_found(&found.neighbors);
         }
         Ok(found)
+    }
+
+    fn by_way(
+        &self,
+        way: Way,
+        vectors: &Vectors,
+        target @ Target { query, .. }: Target<'_>,
+        search: &Search<'_>,
+        scratch: &mut Memory<'_, GraphScratch>,
+        cancel: &Cancel,
+    ) -> Result<Found, Stopped> {
+        let mut work = Work::default();
+        let found = match way {
+            Way::Compare => None,
+            Way::Codes => {
+                let scratch = &mut scratch.part(|own| &mut own.coded);
+                Some(self.look(vectors, query, search, scratch, &mut work, cancel)?)
+            }
+            Way::Walk => self.walked(vectors, target, search, scratch, &mut work, cancel)?,
+        };
+        match found {
+            Some(neighbors) => Ok(Found { neighbors, work }),
+            None => exact(vectors, query, search, scratch.pools, work, cancel),
+        }
     }
 
     /// The nearest rows by a walk, unless it gives up or finds too few.

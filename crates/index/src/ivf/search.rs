@@ -1,12 +1,14 @@
 //! Probing lists, nearest first.
 
 use super::{Ivf, IvfScratch};
-use crate::codes::coded::{BLOCKS_AHEAD, Certainty, Codec, CodedScratch, Part, Wanted};
+use crate::codes::blocks::LANES;
+use crate::codes::coded::{BLOCKS_AHEAD, Certainty, Codec, CodedScratch, Part, Wanted, alive};
 use crate::codes::floats;
 use crate::neighbors::Ranked;
 use crate::pools::Memory;
 use crate::scan::exact;
 use crate::{Found, Search, Vectors, Work};
+use std::ops::RangeInclusive;
 use vicinal_distance::{prefetch_far, prefetch_pages};
 use vicinal_types::{Bitmap, Cancel, Metric, Stopped};
 
@@ -15,6 +17,13 @@ const LISTS_PER_CHECK: u64 = 16;
 
 /// The fixed cost of probing a list, in rows compared.
 const LIST_COST: f32 = 8.0;
+
+/// A mask counts as strewn if the nearest lists have so many times its share of all rows.
+const STREWN: RangeInclusive<f32> = 0.4..=2.5;
+
+/// The lists that this is judged by, and the allowed rows that each should show.
+const JUDGED_LISTS: usize = 8;
+const JUDGED_ROWS: f32 = 4.0;
 
 struct Probing<'a> {
     ivf: &'a Ivf,
@@ -59,7 +68,7 @@ pub(super) fn search(
     scratch.coded.begin(k);
     scratch.probed.clear();
     let certainty = ivf.certainty();
-    let wanted = Wanted { vectors, query, allowed, within: search.within, certainty };
+    let wanted = Wanted { vectors, query, allowed, within: search.within, certainty, late: None };
     let query_square = values.iter().map(|value| value * value).sum();
     let rows = if allowed.is_some() { ivf.rows_to_see(search.effort, passing).max(k) } else { k };
     let (listed, seen) = (0, 0);
@@ -78,7 +87,72 @@ pub(super) fn search(
     Ok(Found { neighbors, work })
 }
 
+pub(super) fn search_strewn(
+    ivf: &Ivf,
+    vectors: &Vectors,
+    query: &[u8],
+    search: &Search<'_>,
+    Memory { own: scratch, pools, .. }: &mut Memory<'_, IvfScratch>,
+    cancel: &Cancel,
+) -> Result<Option<Found>, Stopped> {
+    let Search { k, effort: lists, allowed: late, within, .. } = *search;
+    let (kind, mut work) = (vectors.vector_type(), Work::default());
+    let mut values = pools.vector(kind.dim());
+    floats::decode(kind.element(), query, &mut values);
+    let order = ivf.coarse.nearest(&values, lists, &mut scratch.coarse);
+    let share = search.passing(ivf.rows) as f32 / ivf.rows as f32;
+    if !STREWN.contains(&(ivf.share_in(order, late, share) / share)) {
+        pools.put_vector(values);
+        return Ok(None);
+    }
+    ivf.coded.codec.prepare(&values, &ivf.origin, &mut scratch.coded);
+    scratch.coded.begin(k);
+    let wanted = Wanted { vectors, query, allowed: None, within, certainty: ivf.certainty(), late };
+    let (query_square, listed, seen) = (values.iter().map(|value| value * value).sum(), 0, 0);
+    let mut probing = Probing {
+        ivf,
+        wanted,
+        values: &values,
+        query_square,
+        lists,
+        rows: 0,
+        cancel,
+        listed,
+        seen,
+    };
+    let probed = probing.probe(order, &[], &mut scratch.coded, &mut work);
+    pools.put_vector(values);
+    search.cut(probed, &mut work)?;
+    scratch.coded.compare(&wanted, &mut work);
+    let is_whole = work.is_cut || scratch.coded.top.len() == k || within < f32::INFINITY;
+    Ok(is_whole.then(|| {
+        let mut neighbors = pools.results(k);
+        scratch.coded.top.drain_into(&mut neighbors);
+        Found { neighbors, work }
+    }))
+}
+
 impl Ivf {
+    /// The share of allowed rows in the first of some lists, by a sample that suits the `usual` share.
+    /// The blocks of the sample are spread, since neighbouring rows often pass together.
+    fn share_in(&self, order: &[Ranked], allowed: Option<&Bitmap>, usual: f32) -> f32 {
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it saturates")]
+        let sampled = (JUDGED_ROWS / usual / LANES as f32).ceil() as usize;
+        let (mut passing, mut all) = (0, 0);
+        for list in order.iter().take(JUDGED_LISTS).map(|list| list.id()) {
+            let (first, rows) = (self.starts[list as usize], self.list_rows(list));
+            let blocks = self.starts[list as usize + 1] - first;
+            for at in (0..blocks).step_by((blocks / sampled).max(1)) {
+                let count = (rows - at * LANES).min(LANES);
+                let blocks = self.coded.blocks.range(first + at..first + at + 1);
+                passing +=
+                    blocks.map(|block| alive(&block, count, allowed).count_ones()).sum::<u32>();
+                all += count;
+            }
+        }
+        passing as f32 / all as f32
+    }
+
     /// Lists with allowed rows to probe: the `effort`, and more where few rows
     /// pass, because the nearest of these are farther.
     #[expect(

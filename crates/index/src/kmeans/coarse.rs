@@ -107,6 +107,7 @@ impl Coarse {
                     allowed: None,
                     within: f32::INFINITY,
                     certainty: Certainty::Deviations(deviations),
+                    late: None,
                 };
                 codes.coded.codec.prepare(query, &codes.mean, coded);
                 codes.coded.scan(&codes.part(query, &self.centroids), &wanted, coded, work);

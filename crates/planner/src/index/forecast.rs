@@ -45,6 +45,7 @@ impl SegmentFacts<'_> {
             rows: self.rows,
             params,
             has_codes,
+            has_lists: false,
             calibration: None,
             curves: &[],
             filtered: None,

@@ -44,6 +44,7 @@ mod tests {
             rows: 100_000,
             params: IndexParams::Graph(GraphParams::inlined(16, 128, 0)),
             has_codes: true,
+            has_lists: false,
             calibration: Some(Calibration {
                 k: 10,
                 samples: 1_000,

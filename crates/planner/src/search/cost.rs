@@ -186,6 +186,7 @@ mod tests {
             rows,
             params: IndexParams::Graph(params),
             has_codes: false,
+            has_lists: false,
             calibration: None,
             curves: &[],
             filtered: None,

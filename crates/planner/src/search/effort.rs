@@ -2,7 +2,7 @@
 
 use super::calibration::Calibration;
 use super::curves::{Near, among_all};
-use super::filters::{RARITY_POWER, codes_from, looks_at_codes};
+use super::filters::{RARITY_POWER, codes_from, looks_at_codes, on_its_side};
 use super::recall::{Grounds, Recall};
 use super::unit::{EffortUnit, USUAL_K};
 use vicinal_types::limits::EFFORT_MAX;
@@ -17,6 +17,8 @@ pub struct Indexed<'a> {
     pub params: IndexParams,
     /// Whether the index has codes of all rows, which it can scan when few pass.
     pub has_codes: bool,
+    /// Whether it also has lists, with which it scans only the codes of near rows.
+    pub has_lists: bool,
     /// The curve for few neighbours over all rows, if measured.
     pub calibration: Option<Calibration<'a>>,
     /// Further curves: for many neighbours, and over subsets of the rows.
@@ -66,6 +68,7 @@ pub(crate) fn index_effort(
         Calibration { k: USUAL_K, samples: 0, points: &usual, live: 0, new_rows: 0, visits: &[] };
     let is_masked = passing < indexed.rows && unit != EffortUnit::Nothing;
     let share = passing.max(1) as f64 / indexed.rows as f64;
+    let share = if indexed.has_lists { on_its_side(share) } else { share };
     let filtered = indexed.filtered.filter(|_| is_masked);
     let among = match filtered {
         Some(filtered) => Some(Near::one(filtered, unit, k)),

@@ -104,6 +104,7 @@ impl FarSegment<'_> {
                 rows,
                 params,
                 has_codes: false,
+                has_lists: false,
                 calibration,
                 curves,
                 filtered: None,

@@ -30,3 +30,48 @@ pub(crate) fn looks_at_codes(effort: usize, rows: u64, passing: u64) -> bool {
     let codes = effort as u64 * CODES_PER_CANDIDATE;
     codes as f64 * rows as f64 >= (passing as f64).powi(2)
 }
+
+/// The figures by which a graph probes its lists (`graph::inlined::lists` of `index`).
+const LISTED_SHARE_MAX: f64 = 1.0 / 6.0;
+const PROBED_PER_CANDIDATE: f64 = 0.9;
+const PROBED_MAX: f64 = 0.25;
+const READ_PER_PASSING: f64 = 12.0;
+
+/// The cost of a row of a list, in scattered codes.
+const CODES_PER_LISTED: f64 = 0.125;
+
+/// The measured shares next to [`LISTED_SHARE_MAX`].
+const LAST_LISTED: f64 = 0.12;
+const FIRST_WALKED: f64 = 0.25;
+
+/// The work of a graph with lists in 1-bit codes, if it goes by them.
+pub(crate) fn listed_codes(effort: usize, k: usize, rows: u64, passing: u64) -> Option<u64> {
+    let (share, tens) = (passing as f64 / rows as f64, (k as f64 / 10.0).max(1.0));
+    let lists = PROBED_PER_CANDIDATE * effort as f64 / tens * (tens / share).sqrt().sqrt();
+    let part = lists.ceil() / rows.isqrt() as f64;
+    let pays = share <= LISTED_SHARE_MAX && part <= PROBED_MAX.min(share * READ_PER_PASSING);
+    pays.then(|| rounded_up(part * rows as f64 * CODES_PER_LISTED).into())
+}
+
+/// The share whose curves tell about a graph with lists. Nothing lies between lists and a walk.
+pub(crate) fn on_its_side(share: f64) -> f64 {
+    if share <= LISTED_SHARE_MAX { share.min(LAST_LISTED) } else { share.max(FIRST_WALKED) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_serve_some_percent_of_a_million_rows_for_less_than_their_codes() {
+        let codes = |effort, k, passing| listed_codes(effort, k, 1_000_000, passing);
+        assert_eq!([1_000, 200_000].map(|passing| codes(24, 10, passing)), [None; 2]);
+        // 52 and 41 of 1,000 lists.
+        assert_eq!(
+            [30_000, 80_000].map(|passing| codes(24, 10, passing)),
+            [6_500, 5_125].map(Some)
+        );
+        assert_eq!((codes(128, 10, 30_000), codes(240, 100, 30_000)), (None, Some(11_625)));
+        assert_eq!([0.03, 0.15, 0.2, 0.5].map(on_its_side), [0.03, 0.12, 0.25, 0.5]);
+    }
+}

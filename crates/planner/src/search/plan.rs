@@ -2,7 +2,7 @@
 
 use super::cost::Cost;
 use super::effort::{Indexed, index_effort};
-use super::filters::{codes_from, compared, looks_at_codes};
+use super::filters::{codes_from, compared, listed_codes, looks_at_codes};
 use super::unit::EffortUnit;
 use crate::{Recall, RowCost};
 use vicinal_types::{Density, Effort};
@@ -238,9 +238,7 @@ fn scan(segment: &Segment<'_>, effort: Effort) -> Candidate {
     };
     let (cost, recall, reason) = if segment.is_coded && codes_suffice(effort) {
         let reason = "codes leave most rows out, one neighbour in a thousand at worst";
-        // Queries that read rows together compare with all of them.
-        let coded = (row.queries <= 1.0).then(|| Cost::of_coded_scan(rows, row));
-        (coded.map_or(read, |coded| coded.cheaper(read)), Recall::CODED, reason)
+        (Cost::of_coded_scan(rows, row).cheaper(read), Recall::CODED, reason)
     } else {
         (read, Recall::EXACT, reason)
     };
@@ -271,6 +269,12 @@ fn push_index(
         return candidates.push(Candidate { way: Way::Codes, predicted: None, reason });
     }
     let predicted = |cost| Some(Prediction { plan: SearchPlan::Index { effort }, cost, recall });
+    let listed = (is_coded && indexed.has_lists).then(|| listed_codes(effort, k, rows, passing));
+    if let Some(codes) = listed.flatten() {
+        let cost = Cost::of_codes(codes, compared, row);
+        let reason = "the codes of the nearest lists, the best rows that pass compared";
+        return candidates.push(Candidate { way: Way::Codes, predicted: predicted(cost), reason });
+    }
     if is_coded && looks_at_codes(effort, rows, passing) {
         let cost = Cost::of_codes(passing, compared, row);
         let reason = "the codes of the rows that pass, the best compared";

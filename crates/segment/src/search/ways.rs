@@ -202,7 +202,7 @@ impl Question {
     }
 
     /// Whether codes rule out rows of a segment that is scanned.
-    fn is_coded(&self, segment: &SegmentView) -> bool {
+    pub(super) fn is_coded(&self, segment: &SegmentView) -> bool {
         match segment {
             SegmentView::Sealed(sealed) => {
                 let part = sealed.file.rows.vectors_at_hand(self.column);
@@ -249,10 +249,10 @@ impl Question {
         let curves = learned.unwrap_or(&built.curves);
         let calibration = curves.first().map(Calibration::of);
         let (rows, params) = (sealed.live_count(), built.index().params());
-        let has_codes = params.has_records();
+        let (has_codes, has_lists) = (params.has_records(), built.index().has_lists());
         let filtered = taught.filtered.as_deref().map(Calibration::of);
         let alike = taught.alike.as_deref().map(Calibration::of);
-        Some(Indexed { rows, params, has_codes, calibration, curves, filtered, alike })
+        Some(Indexed { rows, params, has_codes, has_lists, calibration, curves, filtered, alike })
     }
 
     /// The recall learned from users' queries on a segment's index, for these passing rows.
@@ -283,6 +283,7 @@ pub(super) fn memory_indexed<'a>(
         rows,
         params,
         has_codes: false,
+        has_lists: false,
         calibration,
         curves: &[],
         filtered: None,

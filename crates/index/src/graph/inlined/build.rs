@@ -28,7 +28,7 @@ use super::probes::Probes;
 use super::records::degree;
 use super::regions::Regions;
 use super::sketch::Sketch;
-use super::{Graph, landmarks, rehearsal, repair, twins};
+use super::{Graph, landmarks, lists, rehearsal, repair, twins};
 use crate::graph::codes::BitCodes;
 use crate::neighbors::Ranked;
 use crate::words::Words;
@@ -49,6 +49,8 @@ pub(super) fn build(
     progress: &Progress,
     cancel: &Cancel,
 ) -> Result<Graph, IndexError> {
+    let may_list = vectors.len() >= lists::ROWS_MIN
+        && !formers.iter().flatten().any(|former| former.had_no_use_for_lists(vectors.len()));
     let probes = Probes::new(vectors, cancel)?;
     let regions = (!params.codes.are_inlined()).then(|| Regions::find(vectors));
     let far = regions.as_ref().filter(|regions| regions.are_far(vectors));
@@ -84,16 +86,40 @@ pub(super) fn build(
     let order = Words::filled(rows.len(), |out| out.copy_from_slice(rows));
     let (contrast, on_disk) = (Contrast::around(origin.mean.floats(), vectors), OnDisk::default());
     let rows = vectors.len();
-    let graph =
-        Graph { params, rows, body, origin, contrast, records, on_disk, order, duplicates, codes };
-    let graph = rehearsal::with_handicap(graph, vectors, cancel)?;
-    // Among far regions, a query's contrast would only tell which of them it is in.
-    let contrast = if far.is_some() {
-        Contrast::default()
-    } else {
-        rehearsal::usual_contrast(&graph, vectors, cancel)?
+    let graph = Graph {
+        params,
+        rows,
+        body,
+        origin,
+        contrast,
+        records,
+        on_disk,
+        order,
+        duplicates,
+        codes,
+        lists: None,
     };
-    Ok(Graph { contrast, ..graph })
+    rehearsed(graph, vectors, Allows { contrast: far.is_none(), lists: may_list }, cancel)
+}
+
+/// What a graph may get from searches for its own rows.
+struct Allows {
+    /// Among far regions, a query's contrast would only tell which of them it is in.
+    contrast: bool,
+    lists: bool,
+}
+
+fn rehearsed(
+    graph: Graph,
+    vectors: &Vectors,
+    allows: Allows,
+    cancel: &Cancel,
+) -> Result<Graph, IndexError> {
+    let graph = rehearsal::with_handicap(graph, vectors, cancel)?;
+    let contrast = allows.contrast.then(|| rehearsal::usual_contrast(&graph, vectors, cancel));
+    let graph = Graph { contrast: contrast.transpose()?.unwrap_or_default(), ..graph };
+    let lists = allows.lists.then(|| lists::build(&graph, vectors, cancel));
+    Ok(Graph { lists: lists.transpose()?.flatten(), ..graph })
 }
 
 struct Steps<'a> {

@@ -25,6 +25,9 @@
 //! [`section::GRAPH_CONTRAST`]: the spread and the usual [contrast](super::contrast), two floats.
 //! Releases before 0.11.0 neither write nor read it. Without it, all queries get the same effort.
 //!
+//! [`section::GRAPH_LISTS`]: the header of its [lists](super::lists), if it has any. It and their
+//! other sections are those of an IVF of version 1, and carry the graph's version.
+//!
 //! [`section::HNSW_DUPLICATES`]: as in HNSW.
 //!
 //! [`section::HNSW_CODES`], [`section::HNSW_CENTRE`]: 1-bit codes of all rows, as in HNSW.
@@ -55,6 +58,7 @@ use super::{Graph, check, stored};
 use crate::duplicates::{Duplicates, read_duplicates};
 use crate::format::{Form, Read, damaged, section, words};
 use crate::graph::codes::BitCodes;
+use crate::ivf::Ivf;
 use crate::words::Words;
 use crate::{IndexError, OnDisk, Section, Vectors};
 use bytes::Bytes;
@@ -103,6 +107,9 @@ pub(super) fn encode(graph: &Graph) -> Vec<Section> {
             let handicap = Words::from_floats(&[shared.handicap]);
             parts.push((section::GRAPH_HANDICAP, handicap.bytes().clone()));
         }
+    }
+    for (kind, _, bytes) in graph.lists.iter().flat_map(Ivf::sections) {
+        parts.push((if kind == section::HEADER { section::GRAPH_LISTS } else { kind }, bytes));
     }
     let Contrast { spread, usual } = graph.contrast;
     let contrast = (section::GRAPH_CONTRAST, Words::from_floats(&[spread, usual]).bytes().clone());
@@ -193,13 +200,7 @@ pub(super) fn decode(
     let mean = words(section::GRAPH_MEAN, read, Some(kind.dim()))?;
     let origin = Origin::at(mean, vectors, seed);
     let (body, codes) = if codes.are_inlined() {
-        let own = match element {
-            PACKED => Own::Packed(Packer::around_mean(kind, &origin)),
-            _ => Own::Plain(Comparer::new(stored, kernels())),
-        };
-        let layout = Layout::new(own.bytes(), rotated_dim(kind), degree(params));
-        let layout = if version == SHORT_VERSION { layout.shortened() } else { layout };
-        let layout = Layout { has_pulls: version >= 2, ..layout };
+        let (own, layout) = own_and_layout((version, element), (kind, stored), params, &origin);
         (inlined(read, (kind, own), layout)?, ScanCodes::Bits(bit_codes(read, vectors, seed)?))
     } else {
         if duplicates.vertices_of_all(rows).into_iter().any(|row| duplicates.is_duplicate(row)) {
@@ -213,9 +214,44 @@ pub(super) fn decode(
     };
     let records =
         words(section::GRAPH_RECORDS, read, Some(body.record_bytes() / 4 * vertices as usize))?;
-    let (records, contrast, on_disk) =
-        (records.bytes().clone(), contrast(read)?, OnDisk::default());
-    Ok(Graph { params, rows, body, origin, contrast, records, on_disk, order, duplicates, codes })
+    let (records, on_disk) = (records.bytes().clone(), OnDisk::default());
+    let (contrast, lists) = (contrast(read)?, lists(read, vectors)?);
+    Ok(Graph {
+        params,
+        rows,
+        body,
+        origin,
+        contrast,
+        records,
+        on_disk,
+        order,
+        duplicates,
+        codes,
+        lists,
+    })
+}
+
+/// How the records of an inlined graph hold their vectors, and the rest.
+fn own_and_layout(
+    (version, element): (u16, u32),
+    (kind, stored): (VectorType, VectorType),
+    params: GraphParams,
+    origin: &Origin,
+) -> (Own, Layout) {
+    let own = match element {
+        PACKED => Own::Packed(Packer::around_mean(kind, origin)),
+        _ => Own::Plain(Comparer::new(stored, kernels())),
+    };
+    let layout = Layout::new(own.bytes(), rotated_dim(kind), degree(params));
+    let layout = if version == SHORT_VERSION { layout.shortened() } else { layout };
+    (own, Layout { has_pulls: version >= 2, ..layout })
+}
+
+fn lists(read: &mut Read<'_>, vectors: &Vectors) -> Result<Option<Ivf>, IndexError> {
+    match read(section::GRAPH_LISTS) {
+        Err(IndexError::Missing { .. }) => Ok(None),
+        header => Ivf::open(&header?, read, vectors).map(Some),
+    }
 }
 
 fn inlined(

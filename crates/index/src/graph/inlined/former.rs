@@ -19,7 +19,7 @@ use super::places::{NO_PLACE, Places};
 use super::records::degree;
 use super::sketch::Sketch;
 use super::walk::{GraphScratch, Reach};
-use super::{Graph, GrowingRecords, partition};
+use super::{Graph, GrowingRecords, lists, partition};
 use crate::duplicates::Duplicates;
 use crate::neighbors::Ranked;
 use crate::{IndexError, Vectors, Work};
@@ -64,9 +64,9 @@ impl<'a> Former<'a> {
         Self { graph: Kind::Growing(graph), dimensions: 0, kept, first_row }
     }
 
-    /// Whether building from these graphs is faster than building from scratch, and as good. They
-    /// must hold most rows and have the same degree, and only few rows may need searches in many of
-    /// them.
+    /// Whether building from these graphs is faster than building from scratch, and as good. Those
+    /// with the same degree and effort must hold most rows, and only few rows may need searches in
+    /// many graphs.
     pub(crate) fn pay(formers: &[Self], params: GraphParams, rows: u32) -> bool {
         let is_as_good = |former: &Self| {
             let of = former.params();
@@ -75,10 +75,19 @@ impl<'a> Former<'a> {
         let mut known: Vec<usize> = formers.iter().map(Self::known).collect();
         known.sort_unstable_by(|a, b| b.cmp(a));
         let walks: usize = known.iter().enumerate().map(|(larger, known)| larger * known).sum();
-        let (rows, known) = (rows as usize, known.iter().sum());
+        let (rows, known) = (rows as usize, known.iter().sum::<usize>());
         let strays = rows.saturating_sub(known);
         let walks = walks + strays * formers.len();
-        strays <= known && walks <= WALKS_PER_ROW * rows && formers.iter().all(is_as_good)
+        let good: usize = formers.iter().filter(|of| is_as_good(of)).map(Self::known).sum();
+        rows <= 2 * good && walks <= WALKS_PER_ROW * rows
+    }
+
+    /// Whether it has most of so many rows, and no lists in spite of its size.
+    pub(super) fn had_no_use_for_lists(&self, rows: u32) -> bool {
+        let Kind::Built(graph) = self.graph else { return false };
+        graph.rows >= lists::ROWS_MIN
+            && graph.lists.is_none()
+            && 3 * self.known() >= 2 * rows as usize
     }
 
     fn params(&self) -> GraphParams {

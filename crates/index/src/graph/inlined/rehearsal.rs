@@ -1,6 +1,7 @@
 //! The last step of a build: searching for some rows as if they were not there.
 //!
-//! That shows whether [hubs](super::hubs) should get a handicap, and which [contrast] is usual.
+//! That shows whether [hubs](super::hubs) should get a handicap, which [contrast] is usual, and
+//! whether [lists](super::lists) are of use.
 
 use super::Graph;
 use super::body::Body;
@@ -31,6 +32,7 @@ const MISSED_ANYWAY: f64 = 0.01;
 
 /// What the search for one row has shown.
 struct Walked {
+    row: u32,
     /// The nearest vertices found.
     nearest: Vec<Ranked>,
     estimates: u64,
@@ -68,6 +70,17 @@ pub(super) fn usual_contrast(
     Ok(graph.contrast.among(&mut sample))
 }
 
+/// Some rows, each with its nearest others.
+pub(super) fn neighborhoods(
+    graph: &Graph,
+    vectors: &Vectors,
+    cancel: &Cancel,
+) -> Result<Vec<(u32, Vec<u32>)>, Stopped> {
+    let row = |near: &Ranked| graph.order.get()[near.id() as usize];
+    let walks = walks(graph, vectors, (JUDGING_ROWS, LONG_EFFORT), cancel)?;
+    Ok(walks.iter().map(|walk| (walk.row, walk.nearest.iter().map(row).collect())).collect())
+}
+
 /// Searches for up to `count` vertices, spread over all.
 fn walks(
     graph: &Graph,
@@ -83,7 +96,12 @@ fn walks(
         graph.walk(vectors, vectors.row(row), reach, None, scratch, &mut work)?;
         let contrast =
             scratch.last_of_answer().and_then(|last| graph.contrast.of(&scratch.query, last));
-        Ok(Walked { nearest: nearest(scratch.found.clone()), estimates: work.estimates, contrast })
+        Ok(Walked {
+            row,
+            nearest: nearest(scratch.found.clone()),
+            estimates: work.estimates,
+            contrast,
+        })
     };
     sample.map_init(GraphScratch::default, walk).collect()
 }

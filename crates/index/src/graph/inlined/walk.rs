@@ -23,6 +23,7 @@ use super::pool::Pool;
 use super::query::Query;
 use super::visits::Visits;
 use crate::Work;
+use crate::ivf::IvfScratch;
 use crate::neighbors::Ranked;
 use crate::rivals::Rivals;
 use vicinal_distance::{Kernels, prefetch, prefetch_pages};
@@ -52,6 +53,7 @@ pub(crate) struct GraphScratch {
     /// Candidates by estimate.
     pool: Pool,
     pub(super) coded: CodedScratch,
+    pub(super) lists: IvfScratch,
     /// Whether the last walk gave up before it finished.
     pub(super) has_given_up: bool,
     /// Whether the last walk ended because other segments have nearer rows.

@@ -29,6 +29,7 @@ fn planned(params: IndexParams, effort: Effort, passing: u64) -> Candidates {
         rows: ROWS,
         params,
         has_codes: params == GRAPH,
+        has_lists: false,
         calibration,
         curves: &[],
         filtered: None,

@@ -94,6 +94,7 @@ impl PartialIndex {
             rows: self.rows.len() as u64,
             params: self.index.index().params(),
             has_codes: false,
+            has_lists: false,
             calibration: curve.map(Calibration::of),
             curves: &[],
             filtered: None,

@@ -211,6 +211,12 @@ fn graphs_are_of_use_where_few_rows_must_be_searched_for() {
     assert!(is_used(1, PARAMS, 800) && !is_used(1, PARAMS, 801), "most rows are in none");
     assert!(!is_used(1, GraphParams { m: 32, ..PARAMS }, 400), "they have too few links");
     assert!(!is_used(1, GraphParams { ef_construction: 65, ..PARAMS }, 400));
+    let hasty = GraphParams { ef_construction: 32, ..PARAMS };
+    let growing = GrowingRecords::new(hasty, &rows, 400).expect("right parameters");
+    (0..100).for_each(|_| growing.insert_next(|row| rows.row(row)).expect("there is room"));
+    let mut with_growing: Vec<_> = formers(1);
+    with_growing.push(Former::growing(&growing, &kept[..100], 400));
+    assert!(Former::pay(&with_growing, PARAMS, 500), "a small one may be worse");
     let flat = Known::of(formers(1), &IndexParams::Flat, 400);
     assert!(matches!(flat, Known::Nothing));
 }
