@@ -4,6 +4,7 @@ mod codes;
 mod forms;
 mod sizes;
 
+pub(crate) use codes::CodedRows;
 pub use codes::{Codes, Stretch};
 pub use sizes::ColumnSizes;
 
@@ -250,7 +251,9 @@ impl VectorPart {
     fn concat(parts: &[&Self]) -> Self {
         let blocks: Vec<&[u8]> = parts.iter().map(|part| part.vectors.bytes().as_ref()).collect();
         let norms = parts.iter().map(|part| part.norms.as_deref()).collect::<Option<Vec<_>>>();
-        Self::new(parts[0].with_bytes(blocks.concat()), norms.map(|norms| norms.concat().into()))
+        let (vectors, norms) =
+            (parts[0].with_bytes(blocks.concat()), norms.map(|of| of.concat().into()));
+        Self { codes: Codes::concat(parts), ..Self::new(vectors, norms) }
     }
 
     fn with_bytes(&self, bytes: Vec<u8>) -> Vectors {

@@ -1,5 +1,6 @@
 //! Indexes: how they are chosen, built and measured.
 
+mod changing;
 mod choices;
 mod growing;
 mod json_paths;

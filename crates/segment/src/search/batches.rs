@@ -8,13 +8,17 @@ use vicinal_planner::SearchPlan;
 use vicinal_types::{Result, Stopped};
 
 impl Question {
-    /// Whether queries gain by going together. Walks do not, nor do indexes that are asked again
-    /// and again.
+    /// Whether queries gain by going together. Walks do not, nor do scans by codes, or indexes that
+    /// are asked again and again.
     pub(super) fn shares_rows(&self, target: Target<'_>) -> bool {
         let is_walk = self.memory_of(target.segment).is_some()
             || self.keys != KeyRange::ALL
             || target.part.passing.partial.is_some();
-        !is_walk || target.part.plan == SearchPlan::Scan
+        if target.part.plan == SearchPlan::Scan {
+            !(self.may_use_codes() && self.is_coded(target.segment))
+        } else {
+            !is_walk
+        }
     }
 
     /// The nearest rows of each query.

@@ -44,11 +44,14 @@ impl Question {
     pub(super) fn unlinked(&self, memory: &MemoryView, first: u32, passing: u64) -> Unlinked {
         let mut unlinked = Unlinked::default();
         for some in memory.stretches(self.column, first..memory.row_count) {
-            if self.scans_codes(&some, memory.is_sparse()) {
-                unlinked.coded += u64::from(some.part.vectors.len());
-            } else {
-                unlinked.plain += some.rows.len() as u64 * passing / u64::from(memory.row_count);
-            }
+            let mut plain = some.rows.len();
+            some.part.codes.read(|pieces| {
+                for piece in pieces.filter(|of| self.scans_codes(&some, of, memory.is_sparse())) {
+                    unlinked.coded += piece.rows.len() as u64;
+                    plain -= some.within(&piece.rows).len();
+                }
+            });
+            unlinked.plain += plain as u64 * passing / u64::from(memory.row_count);
         }
         unlinked
     }

@@ -2,9 +2,10 @@
 
 use super::{Question, Target};
 
-use crate::rows::{Stretch, VectorPart};
+use crate::rows::{CodedRows, Stretch, VectorPart};
 use crate::scratches::Buffers;
 use crate::sealed::SealedView;
+use std::ops::Range;
 use vicinal_index::{RowOrder, Scratch, Search as IndexSearch, TopK, Work, scan_by};
 use vicinal_planner::codes_suffice;
 use vicinal_types::{Bitmap, Result, Stopped};
@@ -73,17 +74,18 @@ impl Question {
         self.may_use_codes() && part.has_useful_codes()
     }
 
-    /// The same for some rows of a part.
+    /// The same for the rows of a stretch that lie in one piece.
     pub(super) fn scans_codes(
         &self,
-        Stretch { part, rows, .. }: &Stretch<'_>,
+        some: &Stretch<'_>,
+        piece: &CodedRows,
         is_sparse: bool,
     ) -> bool {
-        let is_most = rows.len() * PART_CODED >= part.vectors.len() as usize;
-        !is_sparse && is_most && self.goes_by_codes(part)
+        let is_most = some.within(&piece.rows).len() * PART_CODED >= piece.rows.len();
+        !is_sparse && is_most && self.may_use_codes() && piece.codes.pays(&some.part.vectors)
     }
 
-    fn may_use_codes(&self) -> bool {
+    pub(super) fn may_use_codes(&self) -> bool {
         // Rows that are too near would use up the candidate slots of a scan by codes.
         let is_near = self.keys.least > f32::NEG_INFINITY;
         codes_suffice(self.effort) && !is_near
@@ -96,27 +98,55 @@ impl Question {
         scan: &mut Scan<'_>,
         scratch: &mut Scratch,
     ) -> Result<(), Stopped> {
-        let Scan { query, allowed, k, order, .. } = *scan;
-        let (top, work) = (&mut *scan.top, &mut *scan.work);
-        let Stretch { part, first_row, rows } = stretch;
-        let codes = part.codes.load();
-        let Some(codes) = codes.as_ref().filter(|_| self.scans_codes(stretch, scan.is_sparse))
-        else {
-            let (vectors, place) = (part.some(rows.clone()), (allowed, first_row + rows.start));
-            return scan_by(Some(order), &vectors, query, place, top, work, &self.cancel);
-        };
-        let allowed = stretch.allowed(allowed);
+        let mut next = stretch.rows.start;
+        stretch.part.codes.read(|pieces| {
+            for piece in pieces {
+                if self.scans_codes(stretch, piece, scan.is_sparse) {
+                    let coded = stretch.within(&piece.rows);
+                    self.scan_rows(stretch, next..coded.start, scan)?;
+                    self.scan_codes(stretch, piece, scan, scratch)?;
+                    next = coded.end;
+                }
+            }
+            Ok::<_, Stopped>(())
+        })?;
+        self.scan_rows(stretch, next..stretch.rows.end, scan)
+    }
+
+    fn scan_rows(
+        &self,
+        of: &Stretch<'_>,
+        rows: Range<u32>,
+        scan: &mut Scan<'_>,
+    ) -> Result<(), Stopped> {
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let (place, vectors) = ((scan.allowed, of.first_row + rows.start), of.part.some(rows));
+        scan_by(Some(scan.order), &vectors, scan.query, place, scan.top, scan.work, &self.cancel)
+    }
+
+    fn scan_codes(
+        &self,
+        stretch: &Stretch<'_>,
+        CodedRows { rows, codes }: &CodedRows,
+        scan: &mut Scan<'_>,
+        scratch: &mut Scratch,
+    ) -> Result<(), Stopped> {
+        let (allowed, first_row) =
+            (stretch.allowed(rows, scan.allowed), stretch.first_row + rows.start);
         let beaten = if scan.competes { scratch.beaten_beyond(self.k) } else { f32::INFINITY };
         let search = IndexSearch {
             allowed: allowed.as_ref(),
-            within: top.threshold().min(beaten),
+            within: scan.top.threshold().min(beaten),
             partial_ok: self.takes_partial,
-            ..IndexSearch::new(k, k)
+            ..IndexSearch::new(scan.k, scan.k)
         };
-        let found = codes.search(&part.vectors, query, &search, scratch, &self.cancel)?;
-        found.neighbors.iter().for_each(|found| top.push(found.key, first_row + found.row));
+        let vectors = stretch.part.some(rows.clone());
+        let found = codes.search(&vectors, scan.query, &search, scratch, &self.cancel)?;
+        found.neighbors.iter().for_each(|found| scan.top.push(found.key, first_row + found.row));
         scratch.give_back(found.neighbors);
-        *work += found.work;
+        *scan.work += found.work;
         if found.work.is_cut { Err(Stopped::Deadline) } else { Ok(()) }
     }
 }

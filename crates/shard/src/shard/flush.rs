@@ -255,6 +255,7 @@ impl Shard {
             ..SegmentEntry::new(view.id, file, rows)
         });
         let sealed = sealed?;
+        self.indexes.code_sealed(view, &sealed);
         let kept = view.chunks.iter().zip(&parts).map(|(of, part)| KeptRows {
             shelf: &of.chunk.postings,
             rows: part.rows,

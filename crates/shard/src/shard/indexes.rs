@@ -2,7 +2,9 @@
 
 mod build;
 mod choice;
+mod curves;
 mod growing_graphs;
+mod interim_codes;
 mod interim_lists;
 mod multi;
 mod offers;

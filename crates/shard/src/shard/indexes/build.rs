@@ -1,7 +1,7 @@
 //! Giving sealed segments the indexes that they should have.
 
-use super::Indexes;
 use super::origin::Origin;
+use super::{Indexes, curves};
 use crate::background::{Background, BuildPlace, WorkBytes};
 use crate::shard::files::{FileKind, IndexEntry};
 use parking_lot::Mutex;
@@ -10,42 +10,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
-use vicinal_index::{Calibration, Index, Known, Progress, Vectors, calibrate};
+use vicinal_index::{Index, Known, Progress, Vectors};
 use vicinal_planner::{Learned, shortfall};
 use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
-use vicinal_types::{Among, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
-
-/// The main number of neighbours that calibration measures.
-const CALIBRATION_K: u32 = 10;
-/// Rows that calibration takes as queries: enough for a standard error of half a
-/// percent at recall 0.95, a second or two of one core's time.
-const CALIBRATION_SAMPLES: u32 = 256;
-
-/// The cases measured for an index: a few neighbours among all rows, many neighbours, and a few
-/// under filters that leave a share of the rows. Filtered cases need only half as many queries,
-/// because an estimate between two shares uses both.
-const CALIBRATION: [Calibration; 13] = {
-    const K: usize = CALIBRATION_K as usize;
-    const SAMPLES: usize = CALIBRATION_SAMPLES as usize;
-    const fn among(among: Among) -> Calibration {
-        Calibration { k: K, among, queries: SAMPLES / 2 }
-    }
-    [
-        Calibration { k: K, among: Among::All, queries: SAMPLES },
-        Calibration { k: 100, among: Among::All, queries: 64 },
-        Calibration { k: 1_000, among: Among::All, queries: 16 },
-        among(Among::Strewn(90)),
-        among(Among::Strewn(50)),
-        among(Among::Strewn(25)),
-        among(Among::Strewn(12)),
-        among(Among::Strewn(3)),
-        among(Among::Clumps(90)),
-        among(Among::Clumps(50)),
-        among(Among::Clumps(25)),
-        among(Among::Clumps(12)),
-        among(Among::Clumps(3)),
-    ]
-};
+use vicinal_types::{Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
 
 /// Indexes that are queued or being built, by segment and column.
 pub(super) type Builds = BTreeMap<(SegmentId, ColumnId), Arc<Build>>;
@@ -382,16 +350,7 @@ impl Indexes {
         let index = self.make_index(&params, &part.vectors, origins, pool, progress, cancel)?;
         // The build may have pushed rows out of memory, and measuring reads them here and there.
         sealed.look_for_pages();
-        // Reuse earlier curves if possible, because measuring takes as long as removing rows from a
-        // graph.
-        let known = match origins {
-            [origin] => origin.measured(&index, part.vectors.len()),
-            _ => None,
-        };
-        let curves = match known {
-            Some(known) => known.to_vec(),
-            None => calibrate(&index, &part.vectors, pool, &CALIBRATION, random_seed, cancel)?,
-        };
+        let curves = curves::of((&index, &part.vectors), origins, pool, random_seed, cancel)?;
         let spec = self.base.index_spec(column);
         if let Some(reached) = curves.first().and_then(|curve| shortfall(&curve.points, &spec)) {
             metrics::counter!("vicinal_index_recall_shortfalls_total").increment(1);

@@ -1,14 +1,13 @@
 //! Graphs over segments in memory, which follow the writes a little behind.
 
 use super::Indexes;
+use super::interim_codes::Parts;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_index::Scratch;
 use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim};
-use vicinal_segment::{
-    BuiltIndex, GrowingGraph, MemoryView, Pressure, SegmentView, VectorPart, View,
-};
-use vicinal_types::{ElementType, Result, SegmentId, limits};
+use vicinal_segment::{GrowingGraph, MemoryView, Pressure, SegmentView, View};
+use vicinal_types::{Result, SegmentId, limits};
 
 /// Rows inserted between two checks of whether a segment still grows.
 const ROWS_PER_LOOK: u32 = 64;
@@ -22,17 +21,6 @@ const BURST_ROWS_MIN: u64 = 2 * INTERIM_ROWS_MIN;
 
 /// A burst is over after this many consecutive checks with few new rows, one second in total.
 const BURST_LOOKS: u32 = 4;
-
-/// Minimum number of scanned rows for a part of a segment to get codes. Smaller parts are soon
-/// merged with others or inserted into a graph.
-const CODED_ROWS_MIN: usize = 4_096;
-
-/// The same in bytes, beside a segment that has an index. Its walk takes about as long as scanning
-/// twice as many bytes, and misses more than codes do.
-const CODED_BYTES_MIN: usize = 256 * 1024;
-
-/// Minimum dimensions for codes to rule out most rows.
-const CODED_DIM_MIN: usize = 64;
 
 /// Maximum rows in a graph. Further rows are scanned.
 const GRAPH_ROWS_MAX: u64 = 1 << 20;
@@ -145,11 +133,8 @@ impl Indexes {
         let wanted = columns.filter_map(|(column, kind)| {
             let spec = settings.indexes.get(&column.search_id()).copied().unwrap_or_default();
             let params = choose_growing(u64::from(growing.row_count), &spec)?;
-            growing.graph(column.search_id()).is_none().then_some((
-                column.search_id(),
-                kind,
-                params,
-            ))
+            let column = column.search_id();
+            growing.graph(column).is_none().then_some((column, kind, params))
         });
         wanted.collect()
     }
@@ -199,61 +184,6 @@ impl Indexes {
         }
     }
 
-    /// Builds codes for the vectors that searches would have to scan. This takes a hundredth of the
-    /// time of a graph.
-    fn code_rows(&self) {
-        for part in self.uncoded(&self.base.view(), Parts::All) {
-            if let Err(error) = part.code(&self.base.cancel)
-                && self.base.cancel.check().is_ok()
-            {
-                tracing::warn!(group = %self.base.group, "rows are scanned without codes: {error}");
-            }
-        }
-    }
-
-    /// Vectors that have neither codes nor an index.
-    fn uncoded(&self, view: &View, parts: Parts) -> Vec<VectorPart> {
-        let settings = self.base.settings();
-        let mut uncoded = Vec::new();
-        for (column, kind) in settings.schema.vectors() {
-            let column = column.search_id();
-            let spec = settings.indexes.get(&column).copied().unwrap_or_default();
-            if kind.element() == ElementType::Binary || kind.dim() < CODED_DIM_MIN {
-                continue;
-            }
-            let is_indexed = |segment: &SegmentView| match segment {
-                SegmentView::Sealed(of) => {
-                    of.index(column).and_then(BuiltIndex::measured).is_some()
-                }
-                SegmentView::Memory(_) => false,
-            };
-            let takes_small = parts == Parts::All && view.segments.iter().any(is_indexed);
-            let is_worth = |rows: usize, live: u64| {
-                rows >= CODED_ROWS_MIN && choose_growing(live, &spec).is_some()
-                    || takes_small && rows * kind.row_bytes() >= CODED_BYTES_MIN
-            };
-            for segment in &view.segments {
-                match segment {
-                    SegmentView::Sealed(sealed) => {
-                        let is_scanned = sealed.index(column).is_none()
-                            && is_worth(sealed.file.rows.len() as usize, sealed.live_count());
-                        let part = sealed.file.rows.vectors_at_hand(column);
-                        uncoded.extend(part.filter(|_| is_scanned).cloned());
-                    }
-                    SegmentView::Memory(memory) => {
-                        let inserted = memory.graph(column).map_or(0, GrowingGraph::inserted);
-                        let scanned = memory.stretches(column, inserted..u32::MAX);
-                        let scanned =
-                            scanned.filter(|some| is_worth(some.rows.len(), memory.live_count()));
-                        uncoded.extend(scanned.map(|some| some.part.clone()));
-                    }
-                }
-            }
-        }
-        uncoded.retain(|part| part.codes.load().is_none());
-        uncoded
-    }
-
     fn is_lost(&self, segment: SegmentId, graph: &GrowingGraph) -> bool {
         let view = self.base.view();
         let now = view.segments.iter().filter_map(in_memory).find(|of| of.id == segment);
@@ -261,14 +191,6 @@ impl Indexes {
             (of.is_frozen || self.is_holding()) && graph.missing(of) > of.row_count / 8
         })
     }
-}
-
-/// Which scanned parts are asked about.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Parts {
-    All,
-    /// Those that make a replica slow. While rows are written, small ones lack codes all the time.
-    Large,
 }
 
 /// The growing segment as of the last check.

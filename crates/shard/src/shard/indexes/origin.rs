@@ -39,15 +39,20 @@ impl<'a> Origin<'a> {
         Some(Self { graph, kept: retained.rows_of(kept).into(), first_row, built: None })
     }
 
-    /// This graph's curves, if the new graph is walked in the same way and all its `rows` come from
-    /// this one. Reusing them is safe, because recall is slightly higher among fewer rows.
-    pub(crate) fn measured(&self, new: &Index, rows: u32) -> Option<&'a [RecallCurve]> {
+    /// The number of its rows in the new segment.
+    pub(crate) fn kept_count(&self) -> usize {
+        self.kept.len()
+    }
+
+    /// This graph's curves, if the new graph is walked in the same way.
+    pub(crate) fn measured(&self, new: &Index) -> Option<&'a [RecallCurve]> {
         let built = self.built.filter(|built| built.measured().is_some())?;
         let (former, params) = (built.index(), new.params());
         let is_alike = former.params().with_seed(0) == params.with_seed(0)
             && params.has_records()
-            && former.has_handicap() == new.has_handicap();
-        (is_alike && self.kept.len() == rows as usize).then_some(&built.curves)
+            && former.has_handicap() == new.has_handicap()
+            && former.has_lists() == new.has_lists();
+        is_alike.then_some(&built.curves)
     }
 
     /// The graph in the form that the index library needs, or `None` if the index is not a suitable
