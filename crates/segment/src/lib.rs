@@ -31,6 +31,7 @@ mod scratches;
 mod sealed;
 mod search;
 mod slots;
+mod steadiness;
 mod tenants;
 mod tombstones;
 pub mod vectors;
@@ -63,11 +64,12 @@ pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
 pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
 pub use sealed::{
     AlikeSearches, AskedQuery, BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory,
-    IndexRef, PartialIndex, ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex,
-    Worth, Written, dropped, write_segment,
+    IndexRef, LearnedKind, PartialIndex, ScalarIndexes, SealedView, SegmentFile, SegmentPart,
+    StoredIndex, Worth, Written, dropped, write_segment,
 };
 pub use search::{FarSearch, Question, SegmentPlan, Shortfall, Target};
 pub use slots::slots_of;
+pub use steadiness::Steadiness;
 pub use tenants::have_windows;
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
 pub use view::{SegmentView, View, WAY_OUT};

@@ -6,6 +6,7 @@
 //! sampled each time the graph doubles, so at any size this costs about a twentieth of the insert
 //! time.
 
+use crate::steadiness::{KEPT_QUERIES, Steadiness};
 use arc_swap::{ArcSwapOption, Guard};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -27,10 +28,12 @@ pub struct Recalls {
     /// Rank: a leaf.
     tally: Mutex<Tally>,
     curve: ArcSwapOption<RecallCurve>,
+    /// It has enough queries at half of `queries_max`.
+    pub steadiness: Steadiness,
 }
 
 /// Counts missed neighbours, giving more weight to recent queries.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 struct Tally {
     queries: f32,
     /// How many of the queries were rows.
@@ -62,13 +65,6 @@ impl Default for Recalls {
     }
 }
 
-impl Clone for Recalls {
-    fn clone(&self) -> Self {
-        let (tally, curve) = (Mutex::new(self.tally.lock().clone()), self.curve.load_full().into());
-        Self { efforts: self.efforts.clone(), tally, curve, ..*self }
-    }
-}
-
 impl Recalls {
     /// Neighbours that are asked for, unless another number is given.
     pub const K: u32 = 10;
@@ -83,7 +79,30 @@ impl Recalls {
         let scaled = easy.chain(EFFORTS).map(|effort| (effort * k.max(Self::K)).div_ceil(Self::K));
         let efforts: Vec<_> = fewer.chain(scaled).collect();
         let tally = Mutex::new(Tally { missed: vec![0.0; efforts.len()], ..Tally::default() });
-        Self { k, efforts, queries_max, tally, curve: ArcSwapOption::empty() }
+        let (curve, steadiness) = Default::default();
+        Self { k, efforts, queries_max, tally, curve, steadiness }
+    }
+
+    /// For the rows that pass one filter. They do not change, so older queries stay true.
+    pub(crate) fn of_filter() -> Self {
+        Self::new(Self::K, 2.0 * QUERIES_MAX)
+    }
+
+    /// Goes on from a curve that it has had before. One of other efforts is of no use.
+    pub(crate) fn resume(&self, curve: &RecallCurve) {
+        if curve.points.iter().map(|(effort, _)| effort).eq(&self.efforts) {
+            let queries = curve.queries as f32;
+            let missed = curve.points.iter().map(|(_, recall)| (1.0 - recall) * queries).collect();
+            let tally = Tally { queries, rows: 0.0, missed };
+            self.publish(&tally);
+            *self.tally.lock() = tally;
+        }
+    }
+
+    fn publish(&self, tally: &Tally) {
+        if tally.queries >= QUERIES_MIN {
+            self.curve.store(Some(Arc::new(tally.curve(self.k, &self.efforts))));
+        }
     }
 
     /// Whether this row is sampled as a query.
@@ -125,20 +144,28 @@ impl Recalls {
             }
         }
         let mut tally = self.tally.lock();
-        tally.add(&missed, self.queries_max);
-        if tally.queries >= QUERIES_MIN {
-            self.curve.store(Some(Arc::new(tally.curve(self.k, &self.efforts))));
+        let (queries, all_missed) =
+            ((tally.queries, self.queries_max / 2.0), tally.missed.iter().sum());
+        if self.steadiness.add(missed.iter().sum(), all_missed, queries) {
+            tally.count_as(KEPT_QUERIES);
         }
+        tally.add(&missed, self.queries_max);
+        self.publish(&tally);
         Ok(())
     }
 }
 
 impl Tally {
+    /// Gives all queries so far the weight of so many.
+    fn count_as(&mut self, queries: f32) {
+        let part = queries / self.queries;
+        (self.queries, self.rows) = (queries, self.rows * part);
+        self.missed.iter_mut().for_each(|missed| *missed *= part);
+    }
+
     fn add(&mut self, missed: &[f32], queries_max: f32) {
         if self.queries >= queries_max {
-            self.queries /= 2.0;
-            self.rows /= 2.0;
-            self.missed.iter_mut().for_each(|missed| *missed /= 2.0);
+            self.count_as(self.queries / 2.0);
         }
         self.queries += 1.0;
         self.missed.iter_mut().zip(missed).for_each(|(sum, missed)| *sum += missed);
@@ -189,6 +216,7 @@ mod tests {
         assert_eq!([0, 1, 2, 11].map(points), [(10, 0.0), (14, 0.0), (20, 1.0), (512, 1.0)]);
         ask(14, 384 + 256);
         assert_eq!(points(0), (10, 0.0));
-        assert!((0.8..0.9).contains(&points(1).1), "{:?}", points(1));
+        // Halving alone would leave 0.87. The change is noticed, so earlier queries count less.
+        assert!((0.9..0.95).contains(&points(1).1), "{:?}", points(1));
     }
 }

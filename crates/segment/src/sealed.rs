@@ -11,7 +11,8 @@ mod stored_index;
 
 pub use format::{Dropped, Written, dropped, write_segment};
 pub use index::{
-    AlikeSearches, AskedQuery, BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth,
+    AlikeSearches, AskedQuery, BuiltIndex, Claim, FilterHistory, IndexRef, LearnedKind,
+    PartialIndex, Worth,
 };
 pub(crate) use index::{LearnedCurves, Likeness};
 pub use part::{Downloaded, SegmentPart};

@@ -20,6 +20,10 @@ const QUERIES_MAX: f64 = 2_048.0;
 /// luck adds up.
 const CARRIED_MAX: f64 = 128.0;
 
+/// The weight of what an heir with the same curves takes over. It has other rows, so it learns a
+/// little before it has enough.
+const INHERITED_MAX: f64 = 768.0;
+
 /// The results of users' queries at the efforts of a curve.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Learned {
@@ -32,6 +36,18 @@ pub struct Learned {
 }
 
 impl Learned {
+    /// With so many queries, the bound on the misses is within a fifth of their mean.
+    pub const ENOUGH: f64 = QUERIES_MAX / 2.0;
+
+    /// Gives all queries so far the weight of at most so many.
+    pub fn count_as(&mut self, queries: f64) {
+        if queries < self.queries {
+            let part = queries / self.queries;
+            (self.queries, self.visited) = (queries, self.visited * part);
+            self.missed.iter_mut().for_each(|missed| *missed *= part);
+        }
+    }
+
     /// Adds one query: its recall at each point of the curve, and its visits relative to those
     /// measured with rows.
     ///
@@ -41,9 +57,7 @@ impl Learned {
             *self = Self { queries: 0.0, missed: vec![0.0; recalls.len()], visited: 0.0 };
         }
         if self.queries >= QUERIES_MAX {
-            self.queries /= 2.0;
-            self.visited /= 2.0;
-            self.missed.iter_mut().for_each(|missed| *missed /= 2.0);
+            self.count_as(self.queries / 2.0);
         }
         self.queries += 1.0;
         self.visited += f64::from(visited);
@@ -61,7 +75,9 @@ impl Learned {
             return Self::default();
         }
         if from == to {
-            return self.clone();
+            let mut same = self.clone();
+            same.count_as(INHERITED_MAX);
+            return same;
         }
         let found = from.points.iter().zip(&self.missed);
         let found: Vec<_> = found
@@ -232,7 +248,8 @@ mod tests {
         (0..63).for_each(|_| learned.add(&[0.7, 0.85, 0.97], 2.0));
         assert_eq!(learned.inherited(&measured(), &measured()), Learned::default(), "too few");
         (0..900).for_each(|_| learned.add(&[0.7, 0.85, 0.97], 2.0));
-        assert_eq!(learned.inherited(&measured(), &measured()), learned);
+        let same = learned.inherited(&measured(), &measured());
+        assert_eq!((same.queries, (same.missed[1] / 768.0 * 1e3).round()), (768.0, 150.0));
         let easier = RecallCurve { points: vec![(10, 0.95), (20, 0.97)], ..measured() };
         let Learned { queries, missed, visited } = learned.inherited(&measured(), &easier);
         assert_eq!((queries, visited), (128.0, 256.0));

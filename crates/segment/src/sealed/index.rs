@@ -6,7 +6,7 @@ mod lessons;
 mod partial;
 
 pub(crate) use alike::Likeness;
-pub use alike::{AlikeSearches, AskedQuery};
+pub use alike::{AlikeSearches, AskedQuery, LearnedKind};
 pub use filter_history::{Claim, FilterHistory, Worth};
 pub(crate) use lessons::LearnedCurves;
 pub use partial::PartialIndex;
@@ -15,6 +15,7 @@ use super::SegmentFile;
 use super::residence::let_go;
 use crate::attachments::Attachments;
 use crate::index_copies::{HotIndex, HotMemory};
+use crate::steadiness::Steadiness;
 use alike::Kinds;
 use arc_swap::{ArcSwapOption, Guard};
 use bytes::Bytes;
@@ -39,6 +40,8 @@ pub struct BuiltIndex {
     /// The recall curves measured when the index was built.
     pub curves: Vec<RecallCurve>,
     lessons: Lessons,
+    /// The watch over what unfiltered queries have taught.
+    pub steadiness: Steadiness,
     /// The recall of searches for other numbers of neighbours, or under new filters.
     pub alike: Kinds,
     /// The partial indexes that frequent filters search instead.
@@ -69,6 +72,7 @@ impl BuiltIndex {
             hot,
             curves,
             lessons,
+            steadiness: Steadiness::default(),
             alike: Kinds::default(),
             partial: Attachments::default(),
             next_query: AtomicU64::new(0),
@@ -99,7 +103,7 @@ impl BuiltIndex {
     /// stored.
     pub fn learn(&self, asked: (Vec<f32>, f32)) -> (Learned, f64) {
         match self.measured() {
-            Some(_) => self.lessons.add(&asked, &self.curves),
+            Some(_) => self.lessons.add(&asked, &self.curves, &self.steadiness),
             None => (self.learned(), 0.0),
         }
     }
@@ -113,7 +117,7 @@ impl BuiltIndex {
         };
         self.lessons.begin_with(former.learned().inherited(from, to), &self.curves);
         if from == to {
-            self.alike.inherit(&former.alike);
+            self.alike.begin_with(&former.alike.learned());
             if self.learned().queries > 0.0 {
                 self.next_query.store(former.next_query.load(Ordering::Relaxed), Ordering::Relaxed);
             }

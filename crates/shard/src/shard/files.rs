@@ -5,6 +5,7 @@ mod damage;
 mod folder;
 mod fork;
 mod id_range;
+mod index_entry;
 mod last_schema;
 mod layout;
 mod lending;
@@ -22,6 +23,7 @@ pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use fork::ChildState;
 pub use fork::{fork_folder, has_manifest, take_splits, write_empty_manifest};
 pub(crate) use id_range::IdRange;
+pub(crate) use index_entry::IndexEntry;
 pub use last_schema::{LoggedSchema, last_schema};
 pub(crate) use layout::{Layout, MergeStep, digest, digest_of};
 pub(crate) use lending::Described;
@@ -29,8 +31,7 @@ pub use lineage::{Lineage, PassedSplit};
 pub(crate) use load::{open_state, remove_leftovers};
 pub use manifest::applied;
 pub(crate) use manifest::{
-    Body, COUNTER_BITS, FileKind, IndexEntry, Manifest, MovedRun, SegmentEntry, TombstonesEntry,
-    is_index,
+    Body, COUNTER_BITS, FileKind, Manifest, MovedRun, SegmentEntry, TombstonesEntry, is_index,
 };
 pub use pins::PinnedShard;
 pub(crate) use planted_bugs::misopen;

@@ -6,6 +6,8 @@
 //! to the manifest periodically. Queries with a frequent filter are rerun among the rows that pass
 //! it, and their result applies only to that filter. Searches for other numbers of neighbours, and those
 //! under new filters, are learned by kind (`alike`). So is the pruning of sparse queries (`sparse`).
+//!
+//! An index that has had enough queries passes over most others: see [`Steadiness`].
 
 mod alike;
 mod queries;
@@ -24,7 +26,8 @@ use std::time::{Duration, Instant};
 use vicinal_index::{Neighbor, Scratch, Search, SearchError, Vectors, recall_of, truths};
 use vicinal_planner::EffortUnit;
 use vicinal_segment::{
-    BuiltIndex, FilterHistory, GrowingGraph, MemoryView, Recalls, SealedView, SegmentView, View,
+    BuiltIndex, FilterHistory, GrowingGraph, MemoryView, Recalls, SealedView, SegmentView,
+    Steadiness, View,
 };
 use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId, ShardId};
 
@@ -235,18 +238,31 @@ impl Learning {
                     return Ok(SHARE_LATER);
                 };
                 let filter = queries.first().and_then(|query| query.filter.as_ref());
-                let learned = match filter {
-                    Some(filter) => {
-                        let (passing, found) =
-                            filter.passing_of_sealed(sealed, &self.base.cancel)?;
-                        self.learn_among(queries, built, &part.vectors, passing, found, scratch)?
-                    }
-                    None => self.learn_of(queries, built, &part.vectors, scratch)?,
+                let Some(filter) = filter else {
+                    let rerun = || self.learn_of(queries, built, &part.vectors, scratch);
+                    return self.unless_resting(&built.steadiness, queries.len(), rerun);
                 };
-                metrics::counter!("vicinal_recall_samples_total").increment(queries.len() as u64);
-                Ok(learned)
+                let (passing, found) = filter.passing_of_sealed(sealed, &self.base.cancel)?;
+                self.learn_among(queries, built, &part.vectors, passing, found, scratch)
             }
         }
+    }
+
+    /// Reruns `count` queries, unless their curve rests. Returns the same as [`learn`](Self::learn).
+    fn unless_resting(
+        &self,
+        steadiness: &Steadiness,
+        count: usize,
+        rerun: impl FnOnce() -> Result<u32>,
+    ) -> Result<u32> {
+        let began = self.base.clock.now();
+        if steadiness.is_resting(began) {
+            return Ok(SHARE_LATER);
+        }
+        let share = rerun()?;
+        steadiness.note_rerun(began, self.base.clock.now());
+        metrics::counter!("vicinal_recall_samples_total").increment(count as u64);
+        Ok(share)
     }
 
     /// Reruns queries among the rows that pass their filter.
@@ -261,11 +277,12 @@ impl Learning {
     ) -> Result<u32> {
         let index = built.index();
         if let Some(partial) = found.as_ref().and_then(|found| built.partial.get(found)) {
-            let queries: Vec<u8> =
-                queries.iter().flat_map(|query| &query.vector).copied().collect();
-            let asked =
-                partial.learn(&queries, scratch, &self.base.cancel).map_err(search_error)?;
-            return Ok(share(SHARES_FILTERED, asked.into()));
+            return self.unless_resting(&partial.recalls.steadiness, queries.len(), || {
+                let all: Vec<u8> = queries.iter().flat_map(|of| &of.vector).copied().collect();
+                let asked =
+                    partial.learn(&all, scratch, &self.base.cancel).map_err(search_error)?;
+                Ok(share(SHARES_FILTERED, asked.into()))
+            });
         }
         // The efforts that are tried only make sense for graphs.
         let is_graph = EffortUnit::of(&index.params()) == EffortUnit::Candidates;
@@ -275,18 +292,20 @@ impl Learning {
         }
         let (recalls, known) = (found.recalls(built.column, index.params()), found.known(built));
         let (allowed_count, known) = (Some(passing.count()), known.as_deref());
-        let truths = self.truths(queries, vectors, Recalls::K, Some(&passing))?;
-        for (query, truth) in queries.iter().zip(&truths) {
-            let asked = recalls.ask(truth, |effort| {
-                let search = Search::new(Recalls::K as usize, effort);
-                let search = Search { allowed: Some(&passing), allowed_count, known, ..search };
-                let found =
-                    index.search(vectors, &query.vector, &search, scratch, &self.base.cancel);
-                found.map(|found| found.neighbors)
-            });
-            asked.map_err(search_error)?;
-        }
-        Ok(share(SHARES_FILTERED, recalls.queries().into()))
+        self.unless_resting(&recalls.steadiness, queries.len(), || {
+            let truths = self.truths(queries, vectors, Recalls::K, Some(&passing))?;
+            for (query, truth) in queries.iter().zip(&truths) {
+                let asked = recalls.ask(truth, |effort| {
+                    let search = Search::new(Recalls::K as usize, effort);
+                    let search = Search { allowed: Some(&passing), allowed_count, known, ..search };
+                    let found =
+                        index.search(vectors, &query.vector, &search, scratch, &self.base.cancel);
+                    found.map(|found| found.neighbors)
+                });
+                asked.map_err(search_error)?;
+            }
+            Ok(share(SHARES_FILTERED, recalls.queries().into()))
+        })
     }
 
     /// Reruns queries among all rows.
@@ -364,9 +383,9 @@ impl Learning {
                 // Skip a segment that was merged away meanwhile.
                 let Some(entry) = body.segment(sealed.file.id) else { continue };
                 for built in &sealed.indexes {
-                    let learned = built.learned();
+                    let (learned, kinds) = (built.learned(), built.alike.learned());
                     let of_column = entry.indexes.iter_mut().filter(|of| of.column == built.column);
-                    of_column.for_each(|index| index.learn(&learned));
+                    of_column.for_each(|index| index.learn(&learned, &kinds));
                     stored.push((built, learned.queries));
                 }
             }

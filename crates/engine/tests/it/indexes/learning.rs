@@ -33,8 +33,8 @@ impl Clock for Stumbling {
 }
 
 /// Rows of two vector columns, each with a graph.
-fn two_columns(clock: Arc<Stumbling>) -> Engine {
-    let options = EngineOptions { clock, ..options(Arc::new(SimDisk::new(6))) };
+fn two_columns(disk: &SimDisk, clock: Arc<Stumbling>) -> Engine {
+    let options = EngineOptions { clock, ..options(Arc::new(disk.clone())) };
     let engine = Engine::open(options).expect("an empty disk");
     let mut declared = spec(Metric::L2);
     let mut columns = declared.schema.columns().to_vec();
@@ -57,7 +57,7 @@ fn two_columns(clock: Arc<Stumbling>) -> Engine {
 #[test]
 fn the_drift_of_each_vector_column_is_told_though_learning_met_a_panic() {
     let clock = Arc::new(Stumbling::default());
-    let engine = two_columns(clock.clone());
+    let engine = two_columns(&SimDisk::new(6), clock.clone());
     clock.is_armed.store(true, Ordering::SeqCst);
     for (id, column) in (0..100).flat_map(|id| [(id, "v"), (id, "w")]) {
         let query = VectorInput::Floats(vector(id, 5).to_vec());
@@ -86,8 +86,9 @@ fn the_drift_of_each_vector_column_is_told_though_learning_met_a_panic() {
 
 /// Each query is new, and so is its filter.
 #[test]
-fn searches_that_are_alike_get_the_effort_that_they_need() {
-    let engine = two_columns(Arc::default());
+fn searches_that_are_alike_get_the_effort_that_they_need_also_after_a_restart() {
+    let disk = SimDisk::new(6);
+    let engine = two_columns(&disk, Arc::default());
     let kinds: [&dyn Fn(i64) -> Search; 2] =
         [&|id| Search::new(VectorInput::Floats(vector(id, 5).to_vec()), 1), &|id| Search {
             k: 1,
@@ -115,5 +116,12 @@ fn searches_that_are_alike_get_the_effort_that_they_need() {
         assert!(matches!(learned.plan, SearchPlan::Index { effort: ..10 }), "{learned:?}");
         assert!(learned.recall.at_least >= 0.899, "{learned:?}");
     }
+    engine.close();
+    drop(engine);
+    let engine = crate::fixture::open(&disk).expect("a restart");
+    let search =
+        Search { vector_column: "v".into(), effort: Effort::MinRecall(0.9), ..kinds[0](0) };
+    let ways = explain(&engine, search, false).segments.remove(0).ways;
+    assert!(ways.iter().any(|way| way.reason.ends_with("like this one")), "{ways:?}");
     engine.close();
 }

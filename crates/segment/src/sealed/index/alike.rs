@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use vicinal_types::Bitmap;
+use vicinal_types::{Bitmap, RecallCurve};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The kinds of searches that an index learns at a time.
@@ -28,6 +28,15 @@ pub(crate) struct Likeness {
     pub(crate) k: u32,
     /// The form of the filter, and how often it halves the rows.
     pub(crate) filter: Option<(u64, u32)>,
+}
+
+/// What one kind of searches has taught.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LearnedKind {
+    /// The form of the filter, and how often it halves the rows.
+    pub filter: Option<(u64, u32)>,
+    /// The recall for its number of neighbours.
+    pub curve: RecallCurve,
 }
 
 /// The kinds of searches of one index.
@@ -91,15 +100,23 @@ impl Kinds {
         Some(new)
     }
 
-    /// Takes the kinds of another index with their recalls. Its waiting queries name other rows.
-    pub(crate) fn inherit(&self, former: &Self) {
-        let heir = |of: &Arc<AlikeSearches>| {
-            Arc::new(AlikeSearches {
-                recalls: of.recalls.clone(),
-                ..AlikeSearches::new(of.likeness)
-            })
+    /// The kinds that have a curve.
+    pub fn learned(&self) -> Vec<LearnedKind> {
+        let learned = |of: &Arc<AlikeSearches>| {
+            let curve = of.recalls.curve().as_deref()?.clone();
+            Some(LearnedKind { filter: of.likeness.filter, curve })
         };
-        self.0.store(Arc::new(former.0.load().iter().map(heir).collect()));
+        self.0.load().iter().filter_map(learned).collect()
+    }
+
+    /// Begins with what was learned before a restart or a merge.
+    pub fn begin_with(&self, learned: &[LearnedKind]) {
+        let resumed = |LearnedKind { filter, curve }: &LearnedKind| {
+            let alike = AlikeSearches::new(Likeness { k: curve.k, filter: *filter });
+            alike.recalls.resume(curve);
+            Arc::new(alike)
+        };
+        self.0.store(Arc::new(learned.iter().map(resumed).collect()));
     }
 
     /// The kinds that have queries to be rerun.
@@ -187,7 +204,7 @@ mod tests {
             assert_eq!(alike.recalls.ask::<()>(&truth, |_| Ok(truth.to_vec())), Ok(()))
         });
         alike.offer(&[1], None, 0);
-        heir.inherit(&former);
+        heir.begin_with(&former.learned());
         let recalls = &of(&heir, 1).expect("it is known").recalls;
         assert_eq!((recalls.queries(), &*recalls.curve()), (200.0, &*alike.recalls.curve()));
         assert!(heir.waiting().is_empty());

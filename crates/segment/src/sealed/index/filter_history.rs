@@ -164,7 +164,7 @@ impl FilterHistory {
 
     /// The recall statistics that users' queries on an index are added to.
     pub fn recalls(&self, column: ColumnId, params: IndexParams) -> Arc<Recalls> {
-        let new = OfIndex { column, params, recalls: Arc::default() };
+        let new = OfIndex { column, params, recalls: Arc::new(Recalls::of_filter()) };
         let before = self.by_index.rcu(|all| {
             let mut all = Vec::clone(all);
             if find(&all, column, params).is_none() {

@@ -1,5 +1,6 @@
 //! The recall of an index as learned from users' queries.
 
+use crate::steadiness::{KEPT_QUERIES, Steadiness};
 use arc_swap::{ArcSwapOption, Guard};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -47,8 +48,17 @@ impl Lessons {
         &self,
         (recalls, visited): &(Vec<f32>, f32),
         measured: &[RecallCurve],
+        steadiness: &Steadiness,
     ) -> (Learned, f64) {
         let mut tally = self.tally.lock();
+        let (Learned { queries, missed, .. }, own) =
+            (&tally.learned, recalls.iter().map(|of| 1.0 - of));
+        #[expect(clippy::cast_possible_truncation, reason = "some thousand at most")]
+        let [all_missed, known, enough] =
+            [missed.iter().sum(), *queries, Learned::ENOUGH].map(|number| number as f32);
+        if steadiness.add(own.sum(), all_missed, (known, enough)) {
+            tally.learned.count_as(KEPT_QUERIES.into());
+        }
         tally.learned.add(recalls, *visited);
         self.curves.store(Some(Arc::new(tally.learned.curves(measured))));
         (tally.learned.clone(), tally.stored)

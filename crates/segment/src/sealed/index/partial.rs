@@ -29,7 +29,7 @@ pub struct PartialIndex {
     /// The recall curves measured when the index was built.
     curves: Vec<RecallCurve>,
     /// The recall of users' queries since the index was built.
-    recalls: Recalls,
+    pub recalls: Recalls,
 }
 
 impl PartialIndex {
@@ -42,7 +42,7 @@ impl PartialIndex {
         deleted_count: u32,
         curves: Vec<RecallCurve>,
     ) -> Self {
-        let (rows, recalls) = (own.iter().collect(), Recalls::default());
+        let (rows, recalls) = (own.iter().collect(), Recalls::of_filter());
         Self { index, vectors, own, rows, deleted_count, curves, recalls }
     }
 

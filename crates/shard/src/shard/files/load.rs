@@ -128,8 +128,10 @@ fn open_indexes(
         let opened = open_index(disk, &path, index.file, part);
         let (column, curves, learned) = (index.column, index.curves(), index.learned());
         match opened {
-            Ok((index, file_bytes)) => {
-                indexes.push(Arc::new(BuiltIndex::new(column, index, curves, learned, file_bytes)));
+            Ok((opened, file_bytes)) => {
+                let built = BuiltIndex::new(column, opened, curves, learned, file_bytes);
+                built.alike.begin_with(&index.kinds());
+                indexes.push(Arc::new(built));
                 true
             }
             Err(error) => {

@@ -13,6 +13,9 @@ const ROWS_PER_PASSING: usize = 16;
 /// That pass keeps so many times the rows that it should take to find enough that pass.
 const SPARE: usize = 4;
 
+/// The queries from one storing of a curve to the next.
+const STORED_QUERIES: u32 = 256;
+
 /// A kind of searches with queries that wait.
 pub(super) struct AlikeLesson<'a> {
     built: &'a BuiltIndex,
@@ -66,7 +69,7 @@ impl Learning {
             if *first_share.get_or_insert(share) != share {
                 break;
             }
-            if let Err(error) = lesson.rerun(&mut scratch, &self.base.cancel) {
+            if let Err(error) = self.learn_kind(&lesson, &mut scratch) {
                 if self.base.cancel.check().is_ok() {
                     tracing::warn!(group = %self.base.group, "queries were not asked again: {error}");
                 }
@@ -78,13 +81,27 @@ impl Learning {
         }
         *self.alike_rerun.lock() = Some((began, spent()));
     }
+
+    /// Takes the queries of a kind. Its curve is stored when it is new, and now and then afterwards.
+    fn learn_kind(&self, lesson: &AlikeLesson<'_>, scratch: &mut Scratch) -> Result<u32> {
+        let (queries, recalls) = (lesson.alike.take(), &lesson.alike.recalls);
+        let stage = || recalls.curve().as_ref().map(|curve| curve.queries / STORED_QUERIES);
+        self.unless_resting(&recalls.steadiness, queries.len(), || {
+            let before = stage();
+            lesson.rerun(&queries, scratch, &self.base.cancel)?;
+            if stage() != before {
+                self.store_learned()?;
+            }
+            Ok(share(SHARES, recalls.queries().into()))
+        })
+    }
 }
 
 impl AlikeLesson<'_> {
-    fn rerun(&self, scratch: &mut Scratch, cancel: &Cancel) -> Result<()> {
-        let (queries, k, index) = (self.alike.take(), self.alike.k(), self.built.index());
+    fn rerun(&self, queries: &[AskedQuery], scratch: &mut Scratch, cancel: &Cancel) -> Result<()> {
+        let (k, index) = (self.alike.k(), self.built.index());
         let Some(vectors) = self.vectors else { return Ok(()) };
-        for (query, truth) in queries.iter().zip(true_neighbors(vectors, &queries, k, cancel)?) {
+        for (query, truth) in queries.iter().zip(true_neighbors(vectors, queries, k, cancel)?) {
             let allowed = query.allowed.as_deref();
             let allowed_count = allowed.map(Bitmap::count);
             let asked = self.alike.recalls.ask(&truth, |effort| {
@@ -95,7 +112,6 @@ impl AlikeLesson<'_> {
             });
             asked.map_err(search_error)?;
         }
-        metrics::counter!("vicinal_recall_samples_total").increment(queries.len() as u64);
         Ok(())
     }
 }

@@ -195,7 +195,7 @@ fn carry(state: &State, inputs: &[Input], output: Option<&Output>) -> Result<Vec
 fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
     let index = |(file, index): &(u64, Arc<vicinal_segment::BuiltIndex>)| {
         let mut entry = IndexEntry::new(index.column, *file, &index.curves);
-        entry.learn(&index.learned());
+        entry.learn(&index.learned(), &index.alike.learned());
         entry
     };
     SegmentEntry {
