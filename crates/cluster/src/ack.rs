@@ -57,6 +57,7 @@ pub struct Acked<O> {
     pub index: u64,
     /// The voters that are known to have synced the entry. More may have it.
     pub copies: u32,
-    /// The number of voters. While they change, both numbers are about the new ones.
+    /// The number of voters. While they change, both numbers are about the new ones, unless the
+    /// outgoing ones have committed the entry and have more copies.
     pub voters: u32,
 }

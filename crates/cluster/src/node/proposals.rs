@@ -186,7 +186,10 @@ impl<O> Proposals<O> {
                 self.counted.push_back((patience, Arc::clone(&halves)));
                 Answer::Shared(halves)
             }
-            Caller::Waits(reply, _) => Answer::Due(reply, self.tally.copies(index)),
+            Caller::Waits(reply, Some(_)) => Answer::Due(reply, self.tally.copies(index)),
+            Caller::Waits(reply, None) => {
+                Answer::Due(reply, replica.committed_copies(&self.tally, index))
+            }
         };
         self.committed.push_back((index, answer));
     }

@@ -54,8 +54,23 @@ impl Replica {
     /// A leader's knowledge of the voters' disks. Of joint members the new voters count: a commit
     /// needs their majority too, and the one that is replaced is often dead.
     pub(crate) fn tally(&self) -> Tally {
+        self.tally_of(&self.members.voters)
+    }
+
+    /// The copies of an entry that is committed. One that came right behind a change of voters may be
+    /// committed by the outgoing ones alone. These then count, if they have more.
+    pub(crate) fn committed_copies(&self, tally: &Tally, index: u64) -> Copies {
+        let new = tally.copies(index);
+        if 2 * new.count > new.voters {
+            return new;
+        }
+        let outgoing = self.tally_of(&self.members.outgoing).copies(index);
+        if outgoing.count > new.count { outgoing } else { new }
+    }
+
+    fn tally_of(&self, voters: &[Member]) -> Tally {
         let mut tally = Tally::default();
-        for (synced, voter) in tally.synced.iter_mut().zip(&self.members.voters) {
+        for (synced, voter) in tally.synced.iter_mut().zip(voters) {
             *synced = self.synced_on(voter.replica);
             tally.voters += 1;
         }
