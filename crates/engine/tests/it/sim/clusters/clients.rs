@@ -6,7 +6,7 @@ use super::network::Millis;
 use super::run::Setting;
 use super::tenants::{get_all, ids_of_one_tenant, of_one_tenant, of_tenant};
 use super::world::World;
-use crate::crash::change::Change;
+use crate::crash::change::{Change, Filter};
 use crate::crash::step::Step;
 use crate::crash::world::{Collection, World as Shape, counts};
 use crate::fixture::{NAME, range};
@@ -235,6 +235,15 @@ impl World {
         let count = self.clients.requests.len() as u64;
         let at = usize::try_from(self.draw.within(count.saturating_sub(30)..count)).expect("few");
         if self.clients.requests[at].outcome.is_some() {
+            self.attempt(at);
+        }
+    }
+
+    /// Begins an update of a column that is about to be dropped. By chance they would rarely meet.
+    pub(super) fn race_with_drop(&mut self, column: &str) {
+        if self.columns.scalar_names().any(|name| name == column) {
+            let filter = Filter { ids: 0..50, is_odd: true };
+            let at = self.begin_write(Change::UpdateWhere(filter, column.to_owned(), 1));
             self.attempt(at);
         }
     }

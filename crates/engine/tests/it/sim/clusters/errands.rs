@@ -219,6 +219,7 @@ impl World {
             }
             0..12 if live.len() == COLUMNS_MAX || (!live.is_empty() && self.draw.one_in(2)) => {
                 let name = self.draw.pick(&live);
+                self.race_with_drop(&name);
                 self.columns.live.remove(&name);
                 Errand::DropColumn(name)
             }
