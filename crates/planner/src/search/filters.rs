@@ -19,6 +19,11 @@ pub(crate) fn compared(effort: usize, k: usize) -> u64 {
     (k as u64 * COMPARED_PER_RESULT).max(effort as u64 * COMPARED_PER_CANDIDATE)
 }
 
+/// The same for a graph that may have lists.
+pub(crate) fn compared_after_scan(effort: usize, k: usize, has_lists: bool) -> u64 {
+    compared(if has_lists { effort * EFFORT_BESIDE_LISTS } else { effort }, k)
+}
+
 /// The smallest effort with which a graph looks at the codes of the rows that pass.
 pub(crate) fn codes_from(rows: u64, passing: u64) -> usize {
     let effort = (passing as f64).powi(2) / (rows.max(1) * CODES_PER_CANDIDATE) as f64;
@@ -36,6 +41,7 @@ const LISTED_SHARE_MAX: f64 = 1.0 / 6.0;
 const PROBED_PER_CANDIDATE: f64 = 0.9;
 const PROBED_MAX: f64 = 0.25;
 const READ_PER_PASSING: f64 = 12.0;
+const EFFORT_BESIDE_LISTS: usize = 3;
 
 /// The cost of a row of a list, in scattered codes.
 const CODES_PER_LISTED: f64 = 0.125;

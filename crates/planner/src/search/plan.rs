@@ -2,7 +2,7 @@
 
 use super::cost::Cost;
 use super::effort::{Indexed, index_effort};
-use super::filters::{codes_from, compared, listed_codes, looks_at_codes};
+use super::filters::{codes_from, compared, compared_after_scan, listed_codes, looks_at_codes};
 use super::unit::EffortUnit;
 use crate::{Recall, RowCost};
 use vicinal_types::{Density, Effort};
@@ -276,7 +276,7 @@ fn push_index(
         return candidates.push(Candidate { way: Way::Codes, predicted: predicted(cost), reason });
     }
     if is_coded && looks_at_codes(effort, rows, passing) {
-        let cost = Cost::of_codes(passing, compared, row);
+        let cost = Cost::of_codes(passing, compared_after_scan(effort, k, indexed.has_lists), row);
         let reason = "the codes of the rows that pass, the best compared";
         return candidates.push(Candidate { way: Way::Codes, predicted: predicted(cost), reason });
     }
@@ -312,7 +312,7 @@ fn codes_instead(
     if recall.at_least < target || passing <= 2 * compared {
         return None;
     }
-    let cost = Cost::of_codes(passing, compared, row);
+    let cost = Cost::of_codes(passing, compared_after_scan(effort, k, indexed.has_lists), row);
     let predicted = Some(Prediction { plan: SearchPlan::Index { effort }, cost, recall });
     let reason = "more effort, which looks at the codes of the rows that pass";
     Some(Candidate { way: Way::Codes, predicted, reason })

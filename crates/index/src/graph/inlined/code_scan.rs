@@ -36,6 +36,10 @@ const CODES_AHEAD: usize = 2 * RECORDS_AT_ONCE;
 const RERANKED_PER_RESULT: usize = 8;
 const RERANKED_PER_CANDIDATE: usize = 3;
 
+/// The factor on the effort of a scan in a graph with lists. An effort must find as much by the scan
+/// as by the lists, which give way to it from some effort on.
+const EFFORT_BESIDE_LISTS: usize = 3;
+
 /// The cost of an unfiltered walk per candidate, in codes scanned. Under a filter, it grows with
 /// the ratio of all rows to passing rows. Measured on 384 dimensions.
 const CODES_PER_CANDIDATE: u64 = 60;
@@ -162,7 +166,8 @@ impl Graph {
             }
             (ScanCodes::Shared(_), Body::Inlined(_)) => panic!("inlined codes come with bits"),
         };
-        nearest.begin(reranked(search));
+        let times = if self.has_lists() { EFFORT_BESIDE_LISTS } else { 1 };
+        nearest.begin(reranked(&Search { effort: search.effort.saturating_mul(times), ..*search }));
         let offer = |rows: &[u32]| {
             cancel.check()?;
             work.estimates += rows.len() as u64;

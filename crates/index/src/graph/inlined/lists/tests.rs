@@ -71,6 +71,27 @@ fn lists_find_as_much_and_leave_clumps_alone() {
 }
 
 #[test]
+fn a_scan_beside_lists_compares_more_rows() {
+    let vectors = data(4_000, 2);
+    let graph = graph(&vectors, GraphCodes::Inlined);
+    let allowed = Bitmap::of_range(0..1_000, 4_000);
+    let compared = |graph: &Graph| {
+        let search = Search { allowed: Some(&allowed), ..Search::new(10, 40) };
+        let (target, mut scratch) =
+            (Target { query: vectors.row(0), without: None }, Scratch::default());
+        let found = graph.search(
+            &vectors,
+            target,
+            &search,
+            &mut scratch.lend(|of| &mut of.graph),
+            &Cancel::never(),
+        );
+        found.expect("found").work.distances
+    };
+    assert_eq!([&graph, &Graph { lists: None, ..graph.clone() }].map(compared), [360, 120]);
+}
+
+#[test]
 fn only_inlined_graphs_over_rows_with_clusters_get_lists() {
     let has_lists = |spread, codes| graph(&data(4_000, spread), codes).has_lists();
     assert!(has_lists(2, GraphCodes::Inlined));
