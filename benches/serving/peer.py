@@ -292,7 +292,8 @@ def vector_set(folder: Path, base: Floats, rows: Rows, metric: str) -> Iterator[
             if values:
                 spelled = {name: json.dumps(value) for name, value in values.items()}
                 # By default it gives up after a hundred candidates for each result.
-                words += ["FILTER", REDIS_FILTERS[case.kind.name].format(**spelled), "FILTER-EF", 0]
+                words += ["FILTER-EF", len(base)]
+                words += ["FILTER", REDIS_FILTERS[case.kind.name].format(**spelled)]
             return lambda: [int(id) for id in db.execute_command(*words)[:: 1 + bool(case.columns)]]
 
         times = Path(f"/proc/{process}/schedstat")
