@@ -26,6 +26,18 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let descriptors = protox::compile(PROTOS, [&root])?;
     let out = std::path::PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("vicinal.bin"), descriptors.encode_to_vec())?;
+    let messages = || descriptors.file.iter().flat_map(|file| &file.message_type);
+    let [one, batch] = ["SearchRequest", "SearchBatchRequest"].map(|name| {
+        let fields =
+            messages().filter(|message| message.name() == name).flat_map(|message| &message.field);
+        Vec::from_iter(fields.map(|field| (field.name(), field.label)))
+    });
+    let shared = one.iter().filter(|field| batch.contains(field));
+    let shared = String::from_iter(shared.map(|(name, _)| format!("{name}: $from.{name}, ")));
+    let rule = format!(
+        "($from:ident as $to:ident {{ $($own:tt)* }}) => {{ $to {{ {shared} $($own)* }} }}"
+    );
+    std::fs::write(out.join("shared.rs"), format!("macro_rules! with_shared {{ {rule} }}"))?;
     tonic_prost_build::configure()
         .codec_path("crate::SizedCodec")
         .bytes(".vicinal.v1.Vectors.packed")

@@ -47,7 +47,9 @@ fn generate_unfrozen(descriptors: FileDescriptorSet) -> Result<(), Box<dyn std::
     for file in &descriptors.file {
         let messages = file.message_type.iter().map(|of| of.name());
         for name in messages.chain(file.enum_type.iter().map(|of| of.name())) {
-            if !UNFROZEN.split_whitespace().any(|own| own == name) {
+            if name == "CollectionSpec" {
+                config.extern_path(".vicinal.v1.CollectionSpec", "vicinal_api::v1::CollectionSpec");
+            } else if !UNFROZEN.split_whitespace().any(|own| own == name) {
                 config.extern_path(format!(".vicinal.v1.{name}"), format!("crate::proto::{name}"));
             }
         }

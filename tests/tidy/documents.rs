@@ -84,12 +84,12 @@ fn anchor(line: &str) -> Option<String> {
     Some(title.replace(' ', "-").replace(|c: char| !c.is_alphanumeric() && !"-_".contains(c), ""))
 }
 
-/// A page of the manual that no table of contents links to.
-pub(crate) fn unlisted_page(path: &str, contents: &[&str]) -> Vec<Offence> {
-    if contents.iter().flat_map(|text| link_targets(text)).any(|target| target == path) {
+/// A page of the manual that the table of contents does not link to.
+pub(crate) fn unlisted_page(path: &str, contents: &str) -> Vec<Offence> {
+    if link_targets(contents).any(|target| Some(target) == path.strip_prefix("docs/")) {
         return Vec::new();
     }
-    vec![Offence::new(path, 1, "list this page in README.md or ARCHITECTURE.md")]
+    vec![Offence::new(path, 1, "list this page in docs/README.md")]
 }
 
 /// A short hash of the API's definition, over paths and texts in order of path.
@@ -251,9 +251,9 @@ mod tests {
 
     #[test]
     fn unlisted_page_is_found() {
-        let contents = ["| [A](docs/a.md) |"];
-        assert!(unlisted_page("docs/a.md", &contents).is_empty());
-        assert_eq!(lines(&unlisted_page("docs/b.md", &contents)), [1]);
+        let contents = "| [A](a.md) |";
+        assert!(unlisted_page("docs/a.md", contents).is_empty());
+        assert_eq!(lines(&unlisted_page("docs/b.md", contents)), [1]);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::offence::Offence;
 
 /// Our crates, each with the heavy dependencies that only it may use. `prost-reflect` has two
 /// homes, since the server and the Python module are separate programs. `store` names `reqwest` only
-/// to choose its TLS.
+/// to choose its TLS. `forms` derives the schemas of its own types for `http`.
 const HOMES: &[(&str, &[&str])] = &[
     ("access", &["argon2", "jsonwebtoken"]),
     ("bench", &["hdrhistogram"]),
@@ -19,6 +19,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("exec", &["hwlocality"]),
     ("files", &["arrow-ipc", "hdf5-pure", "parquet", "zip"]),
     ("filter", &["chrono", "regex-automata", "regex-syntax"]),
+    ("forms", &["schemars"]),
     ("gpu", &["cudarc"]),
     ("http", &["prost-reflect", "schemars"]),
     ("index", &["faiss", "faiss-sys", "hnsw_rs"]),

@@ -11,7 +11,8 @@ use crate::tree;
 /// The allowed dependencies between our crates. All others are forbidden.
 const LAYERS: &[(&str, &[&str])] = &[
     ("types", &[]),
-    ("api", &[]),
+    ("api", &["types"]),
+    ("forms", &["types", "api"]),
     ("balance", &[]),
     ("distance", &["types"]),
     ("storage", &["types"]),
@@ -87,7 +88,10 @@ const LAYERS: &[(&str, &[&str])] = &[
             "types",
         ],
     ),
-    ("http", &["access", "api", "config", "filter", "gate", "service", "transport", "types"]),
+    (
+        "http",
+        &["access", "api", "config", "filter", "forms", "gate", "service", "transport", "types"],
+    ),
     ("milvus", &["access", "api", "config", "gate", "service", "text", "transport", "types"]),
     (
         "server",
@@ -115,8 +119,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("client", &["api", "types", "balance"]),
     ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
-    ("terminal", &["types", "filter", "config", "client", "files"]),
-    ("commands", &["types", "filter", "client", "files", "terminal"]),
+    ("terminal", &["types", "api", "forms", "filter", "config", "client", "files"]),
+    ("commands", &["types", "api", "forms", "filter", "client", "files", "terminal"]),
     ("admin", &["types", "storage", "filter", "access", "client", "terminal"]),
     ("import", &["types", "text", "access", "client", "files", "terminal"]),
     (

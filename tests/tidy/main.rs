@@ -15,6 +15,7 @@ mod scripts;
 mod shape;
 mod source;
 mod tree;
+mod tuples;
 mod words;
 
 use offence::{Offence, assert_none};
@@ -81,6 +82,11 @@ fn files_are_at_most_600_lines() {
 #[test]
 fn functions_are_at_most_60_lines() {
     check_rust(shape::long_functions);
+}
+
+#[test]
+fn no_function_takes_a_tuple() {
+    check_rust(tuples::tuple_parameters);
 }
 
 #[test]
@@ -160,10 +166,9 @@ fn linked_headings_exist() {
 #[test]
 fn every_page_of_the_manual_is_listed() {
     let tree = Tree::read();
-    let contents = [tree.text("README.md"), tree.text("ARCHITECTURE.md")];
     check_files(
-        |path| path.starts_with("docs/") && path.ends_with(".md"),
-        |path, _| documents::unlisted_page(path, &contents),
+        |path| path.starts_with("docs/") && path.ends_with(".md") && path != "docs/README.md",
+        |path, _| documents::unlisted_page(path, tree.text("docs/README.md")),
     );
 }
 

@@ -1,12 +1,15 @@
 //! The generated gRPC code of Vicinal, from proto/.
 //!
-//! It grows with the API, and users never see it: `client` shows them a form that stays. The server's `convert` turns messages into the types of
-//! `vicinal-types`.
+//! It grows with the API, and users never see it: `client` shows them a form that stays. The parts of
+//! messages that both clients and servers convert to and from `vicinal-types` are converted here.
 
 mod codec;
+mod convert;
+mod searches;
 mod untyped;
 
 pub use codec::{SizedCodec, SizedEncoder};
+pub use convert::or;
 pub use untyped::{Sent, Untyped};
 
 /// Version 1 of the API.

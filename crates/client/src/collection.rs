@@ -442,6 +442,19 @@ impl Collection {
         self.description(true).await
     }
 
+    /// Returns the collection's whole declaration, to change it or to apply it elsewhere.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` if there is no such collection.
+    pub async fn declaration(&self) -> Result<CollectionSpec> {
+        let (database, collection) = (self.client.database(), self.name.clone());
+        let message = v1::DescribeCollectionRequest { database, collection, local: false };
+        let send =
+            |link: Link, request| link.unary("/vicinal.v1.Collections/DescribeCollection", request);
+        let described: v1::DescribeCollectionResponse = self.client.call(message, send).await?;
+        Ok(CollectionSpec::whole(described.spec.unwrap_or_default()))
+    }
+
     async fn description(&self, local: bool) -> Result<proto::DescribeCollectionResponse> {
         let message = proto::DescribeCollectionRequest {
             database: self.client.database(),

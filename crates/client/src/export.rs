@@ -9,7 +9,7 @@ use crate::link::Link;
 use crate::renewal::Renewed;
 use crate::rows::Rows;
 use crate::spec::CollectionSpec;
-use crate::{proto, unfrozen};
+use crate::{convert, proto, unfrozen};
 use tonic::codegen::http::uri::PathAndQuery;
 use vicinal_api::SizedCodec;
 
@@ -31,6 +31,7 @@ use vicinal_api::SizedCodec;
 pub struct Export {
     client: Client,
     answers: Renewed<unfrozen::ExportResponse>,
+    declaration: CollectionSpec,
     spec: proto::CollectionSpec,
     tiering: proto::Tiering,
     texts: proto::TextIndexes,
@@ -99,15 +100,14 @@ impl Collection {
             return Err(client.answer_error("an export begins without its declaration"));
         };
         client.advance_session(&read_at);
-        let tiering = tiering.unwrap_or_default();
-        let (texts, sparse) = (texts.unwrap_or_default(), sparse.unwrap_or_default().columns);
         Ok(Export {
             client,
             answers,
-            spec,
-            tiering,
-            texts,
-            sparse,
+            spec: convert::current(&spec),
+            declaration: CollectionSpec::whole(spec),
+            tiering: tiering.unwrap_or_default(),
+            texts: texts.unwrap_or_default(),
+            sparse: sparse.unwrap_or_default().columns,
             multi: multi.unwrap_or_default().columns,
             embeddings,
             scaling: scaling.unwrap_or_default(),
@@ -165,12 +165,7 @@ impl Export {
 
     /// The whole declaration, to make the same collection elsewhere.
     pub fn declaration(&self) -> CollectionSpec {
-        CollectionSpec::from(self.spec.clone())
-            .with_tiering(&self.tiering)
-            .with_scaling(&self.scaling)
-            .with_index_dimensions(&self.index_dimensions)
-            .with_words(&self.texts, &self.sparse)
-            .with_vectors(&self.multi, &self.embeddings)
+        self.declaration.clone()
     }
 
     /// How many rows all pages have together.

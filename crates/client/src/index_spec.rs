@@ -73,6 +73,10 @@ impl IndexSpec {
     pub fn has_effect(&self, name: &str) -> bool {
         vicinal_types::IndexSpec::from(*self).has_effect(name)
     }
+
+    pub(crate) fn message(self) -> vicinal_api::v1::IndexSpec {
+        vicinal_types::IndexSpec::from(self).into()
+    }
 }
 
 impl Default for IndexSpec {

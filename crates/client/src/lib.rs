@@ -82,6 +82,7 @@ mod words;
 mod writer;
 
 mod convert;
+mod messages;
 pub mod proto;
 mod unfrozen;
 

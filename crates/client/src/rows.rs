@@ -17,6 +17,7 @@ use bytes::{Bytes, BytesMut};
 use half::{bf16, f16};
 use multi::Lists;
 use std::ops::Range;
+use vicinal_api::v1;
 use vicinal_types::{ElementType, Ids, TenantKey};
 
 /// Rows, built column by column; every column has one value for each id.
@@ -112,7 +113,7 @@ impl Vectors {
     }
 
     pub(crate) fn into_message(self) -> unfrozen::Vectors {
-        let element = self.element.map_or(proto::ElementType::Unspecified, convert::element);
+        let element = self.element.map(v1::ElementType::from).unwrap_or_default();
         let lists = self.lists.as_ref().map(|lists| self.lists_message(lists));
         let data = match (self.sparse, lists) {
             (Some(vectors), _) => Data::Sparse(sparse::into_message(vectors, &self.nulls)),
@@ -123,7 +124,7 @@ impl Vectors {
     }
 
     fn from_message(message: unfrozen::Vectors) -> Result<Self, String> {
-        let element = convert::element_back(message.element());
+        let element = v1::ElementType::read(message.element).ok().flatten();
         Ok(match message.data.unwrap_or(Data::Packed(Bytes::new())) {
             Data::Packed(bytes) => Self::dense(element, bytes),
             Data::Multi(lists) if lists.floats.is_empty() => {

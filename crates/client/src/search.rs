@@ -41,28 +41,12 @@ pub enum ManyTrees {}
 #[derive(Clone, Debug)]
 pub struct Search<Queries> {
     collection: Collection,
-    vector_column: String,
     /// A single search that has both a vector and a tree fuses them.
     vectors: Option<Vectors>,
     trees: Vec<Query>,
-    highlights: bool,
-    k: u32,
-    columns: Vec<String>,
-    params: proto::SearchParams,
-    options: proto::ReadOptions,
-    filter: Option<Filter>,
-    bounds: Bounds,
+    /// All but the names and the queries.
+    message: unfrozen::SearchRequest,
     queries: PhantomData<Queries>,
-}
-
-/// Options other than k that select among the nearest rows.
-#[derive(Clone, Debug, Default)]
-struct Bounds {
-    radius: Option<f32>,
-    inner_radius: Option<f32>,
-    offset: u32,
-    group_by: String,
-    group_size: u32,
 }
 
 /// How much of a search is explained.
@@ -135,33 +119,21 @@ impl Collection {
 
 impl<Queries> Search<Queries> {
     fn new(collection: Collection, vectors: Option<Vectors>, trees: Vec<Query>) -> Self {
-        Self {
-            collection,
-            vector_column: String::new(),
-            vectors,
-            trees,
-            highlights: false,
-            k: K_DEFAULT,
-            columns: Vec::new(),
-            params: proto::SearchParams::default(),
-            options: proto::ReadOptions::default(),
-            filter: None,
-            bounds: Bounds::default(),
-            queries: PhantomData,
-        }
+        let message = unfrozen::SearchRequest { k: K_DEFAULT, ..Default::default() };
+        Self { collection, vectors, trees, message, queries: PhantomData }
     }
 
     /// Names the vector column. Default: the collection's [`default_vector`](crate::default_vector).
     #[must_use]
     pub fn vector_column(mut self, name: impl Into<String>) -> Self {
-        self.vector_column = name.into();
+        self.message.vector_column = name.into();
         self
     }
 
     /// Sets how many rows are wanted; 1 to 16,384. Default: 10.
     #[must_use]
     pub fn k(mut self, k: u32) -> Self {
-        self.k = k;
+        self.message.k = k;
         self
     }
 
@@ -169,14 +141,14 @@ impl<Queries> Search<Queries> {
     /// vectors too. Default: ids and scores only.
     #[must_use]
     pub fn columns<C: Into<String>>(mut self, columns: impl IntoIterator<Item = C>) -> Self {
-        self.columns = columns.into_iter().map(Into::into).collect();
+        self.message.columns = columns.into_iter().map(Into::into).collect();
         self
     }
 
     /// Searches only the rows that pass the filter, however few they are.
     #[must_use]
     pub fn filter(mut self, filter: impl Into<Filter>) -> Self {
-        self.filter = Some(filter.into());
+        self.message.filter = Some(filter.into().into_message());
         self
     }
 
@@ -184,21 +156,21 @@ impl<Queries> Search<Queries> {
     /// cosine.
     #[must_use]
     pub fn radius(mut self, radius: f32) -> Self {
-        self.bounds.radius = Some(radius);
+        self.message.radius = Some(radius);
         self
     }
 
     /// Returns only rows with this score or a farther one. Nearer rows do not count toward `k`.
     #[must_use]
     pub fn inner_radius(mut self, inner_radius: f32) -> Self {
-        self.bounds.inner_radius = Some(inner_radius);
+        self.message.inner_radius = Some(inner_radius);
         self
     }
 
     /// Skips this many of the nearest rows. The offset plus `k` is at most 16,384. Default: 0.
     #[must_use]
     pub fn offset(mut self, offset: u32) -> Self {
-        self.bounds.offset = offset;
+        self.message.offset = offset;
         self
     }
 
@@ -206,8 +178,8 @@ impl<Queries> Search<Queries> {
     /// one group. `k` and `offset` then count groups.
     #[must_use]
     pub fn group_by(mut self, column: impl Into<String>, group_size: u32) -> Self {
-        self.bounds.group_by = column.into();
-        self.bounds.group_size = group_size;
+        self.message.group_by = column.into();
+        self.message.group_size = group_size;
         self
     }
 
@@ -227,21 +199,22 @@ impl<Queries> Search<Queries> {
     /// Sets how hard to search. `None` uses the vector column's declared recall.
     #[must_use]
     pub fn effort(mut self, effort: impl Into<Option<Effort>>) -> Self {
-        self.params.effort_kind = effort.into().map(convert::effort);
+        self.message.params.get_or_insert_default().effort_kind =
+            effort.into().map(convert::effort);
         self
     }
 
     /// Allows an answer from the server's result cache, if it has one.
     #[must_use]
     pub fn allow_cached(mut self) -> Self {
-        self.params.allow_cached = true;
+        self.message.params.get_or_insert_default().allow_cached = true;
         self
     }
 
     /// Sets the options of the read: consistency, partial answers.
     #[must_use]
     pub fn options(mut self, options: proto::ReadOptions) -> Self {
-        self.options = options;
+        self.message.options = Some(options);
         self
     }
 }
@@ -344,7 +317,7 @@ impl<Queries> Search<Queries> {
         };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         answer.report.iter().for_each(|report| client.note_report(report));
-        let nearer = convert::nearer_back(answer.nearer());
+        let nearer = vicinal_api::v1::Nearer::read(answer.nearer).ok().flatten();
         let found = nearer.ok_or_else(no_direction).and_then(|nearer| {
             let hits = hits(answer.hits.unwrap_or_default())?;
             let (report, missing_rows) = (answer.report.unwrap_or_default(), answer.missing_rows);
@@ -356,7 +329,7 @@ impl<Queries> Search<Queries> {
     /// Takes the vector and its column out, as a stage.
     fn take_nearest(&mut self) -> Option<Query> {
         let nearest = Nearest::new(self.vectors.take()?);
-        Some(Query::nearest(nearest.column(std::mem::take(&mut self.vector_column))))
+        Some(Query::nearest(nearest.column(std::mem::take(&mut self.message.vector_column))))
     }
 
     fn into_message(mut self, cursor: Option<Vec<u8>>) -> unfrozen::SearchRequest {
@@ -364,51 +337,36 @@ impl<Queries> Search<Queries> {
             Some(nearest) => Query::fuse(Fuse::default(), [nearest, tree]),
             None => tree,
         });
-        let client = self.collection.client();
         unfrozen::SearchRequest {
-            database: client.database(),
+            database: self.collection.client().database(),
             collection: self.collection.name().to_owned(),
-            vector_column: self.vector_column,
             vector: self.vectors.map(Vectors::into_message),
-            k: self.k,
-            columns: self.columns,
-            params: Some(self.params),
-            options: Some(self.options),
-            filter: self.filter.map(Filter::into_message),
-            radius: self.bounds.radius,
-            inner_radius: self.bounds.inner_radius,
-            offset: self.bounds.offset,
-            group_by: self.bounds.group_by,
-            group_size: self.bounds.group_size,
             cursor,
-            only_groups: None,
             query: query.map(|tree| tree.message),
-            highlight: self.highlights,
-            round: Vec::new(),
+            ..self.message
         }
     }
 
     async fn ask_batch<H>(self, hits: ReadHits<H>) -> Result<Found<Vec<H>>> {
-        let client = self.collection.client();
+        let (client, one) = (self.collection.client(), self.message);
         let mut message = unfrozen::SearchBatchRequest {
             database: client.database(),
             collection: self.collection.name().to_owned(),
-            vector_column: self.vector_column,
             vectors: self.vectors.map(Vectors::into_message),
-            k: self.k,
-            columns: self.columns,
-            params: Some(self.params),
-            options: Some(self.options),
-            filter: self.filter.map(Filter::into_message),
-            radius: self.bounds.radius,
-            inner_radius: self.bounds.inner_radius,
-            offset: self.bounds.offset,
-            group_by: self.bounds.group_by,
-            group_size: self.bounds.group_size,
-            only_groups: Vec::new(),
             queries: self.trees.into_iter().map(|tree| tree.message).collect(),
-            highlight: self.highlights,
-            round: Vec::new(),
+            vector_column: one.vector_column,
+            k: one.k,
+            columns: one.columns,
+            params: one.params,
+            options: one.options,
+            filter: one.filter,
+            radius: one.radius,
+            inner_radius: one.inner_radius,
+            offset: one.offset,
+            group_by: one.group_by,
+            group_size: one.group_size,
+            highlight: one.highlight,
+            ..Default::default()
         };
         let options = message.options.get_or_insert_default();
         let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
@@ -419,7 +377,7 @@ impl<Queries> Search<Queries> {
         };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         answer.report.iter().for_each(|report| client.note_report(report));
-        let nearer = convert::nearer_back(answer.nearer());
+        let nearer = vicinal_api::v1::Nearer::read(answer.nearer).ok().flatten();
         let found = nearer.ok_or_else(no_direction).and_then(|nearer| {
             Ok(Found {
                 hits: answer.results.into_iter().map(hits).collect::<Result<_, _>>()?,

@@ -15,7 +15,8 @@ use crate::probe::Feature;
 use crate::proto;
 use vicinal_api::v1;
 use vicinal_types::{
-    ColumnIndex, IdType, ScalarType, ScalarValue, SegmentLimits, Tier, VectorType,
+    ColumnIndex, ElementType, IdType, Metric, ScalarType, ScalarValue, SegmentLimits, Tier,
+    VectorType,
 };
 
 /// The declaration of a collection, built column by column.
@@ -31,7 +32,7 @@ use vicinal_types::{
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct CollectionSpec {
-    message: v1::CollectionSpec,
+    pub(crate) message: v1::CollectionSpec,
 }
 
 impl CollectionSpec {
@@ -46,7 +47,7 @@ impl CollectionSpec {
     }
 
     /// The declaration of a described collection, to change it or to apply it elsewhere. It lacks
-    /// only [`VectorSpec::any_metric`], which an existing column keeps.
+    /// [`VectorSpec::any_metric`] and later keys. [`Collection::declaration`](crate::Collection::declaration) has all.
     pub fn of_description(described: &proto::DescribeCollectionResponse) -> Self {
         let sparse = described.sparse.clone().unwrap_or_default();
         let multi = described.multi.clone().unwrap_or_default();
@@ -58,7 +59,17 @@ impl CollectionSpec {
             .with_vectors(&multi.columns, &described.embeddings)
     }
 
-    pub(crate) fn with_index_dimensions(mut self, truncated: &[proto::IndexDimensions]) -> Self {
+    /// Takes a declaration from a server, which leaves out what is empty. Applied like that, it would
+    /// keep the text indexes, far columns and so on of another collection.
+    pub(crate) fn whole(mut message: v1::CollectionSpec) -> Self {
+        message.texts.get_or_insert_default();
+        message.sparse.get_or_insert_default();
+        message.multi.get_or_insert_default();
+        message.columns.iter_mut().for_each(|column| column.far = Some(column.far()));
+        Self { message }
+    }
+
+    fn with_index_dimensions(mut self, truncated: &[proto::IndexDimensions]) -> Self {
         for column in &mut self.message.vectors {
             if let Some(of) = truncated.iter().find(|of| of.column == column.name) {
                 column.index.get_or_insert_default().dimensions = Some(of.dimensions);
@@ -70,7 +81,7 @@ impl CollectionSpec {
     /// Sets the type of the primary ids.
     #[must_use]
     pub fn id(mut self, id_type: IdType) -> Self {
-        self.message.id_type = convert::id_type(id_type).into();
+        self.message.id_type = v1::IdType::from(id_type).into();
         self
     }
 
@@ -176,7 +187,7 @@ impl CollectionSpec {
     /// Sets when growing segments are sealed.
     #[must_use]
     pub fn segments(mut self, limits: SegmentLimits) -> Self {
-        self.message.segments = Some(convert::current(&convert::segments(limits)));
+        self.message.segments = Some(limits.into());
         self
     }
 
@@ -208,7 +219,7 @@ impl CollectionSpec {
     /// the server's default and an existing one keeps its own.
     #[must_use]
     pub fn tier(mut self, tier: Tier) -> Self {
-        self.message.set_tier(if tier == Tier::Far { v1::Tier::Far } else { v1::Tier::Near });
+        self.message.set_tier(tier.into());
         self
     }
 
@@ -247,11 +258,7 @@ impl CollectionSpec {
         self.far_above_bytes(tiering.far_above_bytes)
     }
 
-    pub(crate) fn with_words(
-        mut self,
-        texts: &proto::TextIndexes,
-        sparse: &[proto::SparseColumn],
-    ) -> Self {
+    fn with_words(mut self, texts: &proto::TextIndexes, sparse: &[proto::SparseColumn]) -> Self {
         self.message.texts = Some(convert::current(texts));
         self.sparse_columns(sparse.iter().map(SparseSpec::from))
     }
@@ -290,27 +297,21 @@ impl From<proto::CollectionSpec> for CollectionSpec {
 /// The declaration of a vector column.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VectorSpec {
-    message: proto::VectorColumn,
-    any_metric: Option<bool>,
-    embed: Option<v1::Embedding>,
-    index_dimensions: Option<u32>,
+    message: v1::VectorColumn,
 }
 
 impl VectorSpec {
     /// A column with a vector in every row, and the server's default index.
     pub fn new(name: impl Into<String>, vector: VectorType) -> Self {
-        Self::of(proto::VectorColumn {
-            name: name.into(),
-            dimension: u32::try_from(vector.dim()).unwrap_or(u32::MAX),
-            element: convert::element(vector.element()).into(),
-            metric: convert::metric(vector.metric()).into(),
-            index: None,
-            nullable: false,
-        })
+        let dimension = u32::try_from(vector.dim()).unwrap_or(u32::MAX);
+        Self::of(name.into(), dimension, vector.element(), vector.metric())
     }
 
-    fn of(message: proto::VectorColumn) -> Self {
-        Self { message, any_metric: None, embed: None, index_dimensions: None }
+    fn of(name: String, dimension: u32, element: ElementType, metric: Metric) -> Self {
+        let mut message = v1::VectorColumn { name, dimension, ..Default::default() };
+        message.set_element(element.into());
+        message.set_metric(metric.into());
+        Self { message }
     }
 
     /// Lets rows have no vector. A search of the column does not find such rows.
@@ -323,14 +324,15 @@ impl VectorSpec {
     /// Lets a later apply change the metric. The column then keeps vectors exactly as given.
     #[must_use]
     pub fn any_metric(mut self) -> Self {
-        self.any_metric = Some(true);
+        self.message.any_metric = Some(true);
         self
     }
 
     /// Sets the index parameters.
     #[must_use]
     pub fn with_index(mut self, index: IndexSpec) -> Self {
-        self.message.index = Some(convert::index(index));
+        let dimensions = self.message.index.and_then(|index| index.dimensions);
+        self.message.index = Some(v1::IndexSpec { dimensions, ..index.message() });
         self
     }
 
@@ -338,17 +340,12 @@ impl VectorSpec {
     /// among its candidates. 0 means all. An apply that does not say this keeps the column's value.
     #[must_use]
     pub fn index_dimensions(mut self, dimensions: u32) -> Self {
-        self.index_dimensions = Some(dimensions);
+        self.message.index.get_or_insert_default().dimensions = Some(dimensions);
         self
     }
 
     pub(crate) fn into_message(self) -> v1::VectorColumn {
-        let mut column: v1::VectorColumn = convert::current(&self.message);
-        (column.any_metric, column.embed) = (self.any_metric, self.embed);
-        if self.index_dimensions.is_some() {
-            column.index.get_or_insert_default().dimensions = self.index_dimensions;
-        }
-        column
+        self.message
     }
 }
 
@@ -368,16 +365,7 @@ pub struct ColumnSpec {
 impl ColumnSpec {
     /// A required column: every write must supply a value for every row.
     pub fn new(name: impl Into<String>, scalar: ScalarType) -> Self {
-        let message = v1::ScalarColumn {
-            name: name.into(),
-            r#type: convert::scalar_type(scalar).into(),
-            nullable: false,
-            is_array: scalar.item().is_some(),
-            default_value: None,
-            index: proto::ColumnIndex::Unspecified.into(),
-            far: None,
-        };
-        Self { message }
+        Self { message: v1::ScalarColumn::new(name.into(), scalar) }
     }
 
     /// Lets rows have no value.
@@ -390,14 +378,14 @@ impl ColumnSpec {
     /// The value of rows that are written without the column.
     #[must_use]
     pub fn with_default(mut self, value: ScalarValue) -> Self {
-        self.message.default_value = Some(convert::current(&convert::value(value)));
+        self.message.default_value = Some(value.into());
         self
     }
 
     /// The column's index; without it [`ColumnIndex::Auto`].
     #[must_use]
     pub fn with_index(mut self, index: ColumnIndex) -> Self {
-        self.message.index = convert::column_index(index).into();
+        self.message.index = v1::ColumnIndex::from(index).into();
         self
     }
 
@@ -436,9 +424,8 @@ pub fn default_vector(spec: &proto::CollectionSpec) -> Option<&proto::VectorColu
 /// [`Error::Invalid`] for a type that this client does not know.
 pub fn vector_type(column: &proto::VectorColumn) -> Result<VectorType> {
     let name = &column.name;
-    let element = convert::element_back(column.element());
-    let metric = convert::metric_back(column.metric());
-    let (Some(element), Some(metric)) = (element, metric) else {
+    let read = (v1::ElementType::read(column.element), v1::Metric::read(column.metric));
+    let (Ok(Some(element)), Ok(Some(metric))) = read else {
         let reason = "has an element type or metric that this client does not know";
         return Err(Error::Invalid(format!("vector column `{name}` {reason}; use a newer one")));
     };
@@ -449,18 +436,18 @@ pub fn vector_type(column: &proto::VectorColumn) -> Result<VectorType> {
 /// Reads a scalar column's type from a collection description; `None` if this client does not know
 /// it.
 pub fn scalar_type(column: &proto::ScalarColumn) -> Option<ScalarType> {
-    convert::scalar_type_back(column)
+    convert::current::<v1::ScalarColumn>(column).scalar().ok()
 }
 
 /// Reads a scalar column's default from a collection description.
 pub fn default_value(column: &proto::ScalarColumn) -> Option<ScalarValue> {
-    column.default_value.as_ref().and_then(convert::value_back)
+    convert::current::<v1::Value>(column.default_value.as_ref()?).read().ok()
 }
 
 /// Reads a scalar column's declared index from a collection description; `None` if this client does
 /// not know it.
 pub fn column_index(column: &proto::ScalarColumn) -> Option<ColumnIndex> {
-    convert::column_index_back(column)
+    v1::ColumnIndex::read(column.index).ok().map(Option::unwrap_or_default)
 }
 
 /// Reads a vector column's index parameters from a collection description.
@@ -468,8 +455,8 @@ pub fn column_index(column: &proto::ScalarColumn) -> Option<ColumnIndex> {
 /// # Errors
 /// [`Error::Invalid`] for parameters that this client does not know.
 pub fn index_spec(column: &proto::VectorColumn) -> Result<IndexSpec> {
-    let index = column.index.unwrap_or_default();
-    convert::index_back(&index).ok_or_else(|| {
+    let index: v1::IndexSpec = convert::current(&column.index.unwrap_or_default());
+    index.read_whole().map(IndexSpec::from).map_err(|_| {
         let name = &column.name;
         let reason = "has index parameters that this client does not know";
         Error::Invalid(format!("vector column `{name}` {reason}; use a newer one"))

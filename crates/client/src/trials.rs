@@ -1,7 +1,6 @@
 //! Trying an index beside the one that searches use.
 
 use crate::collection::Collection;
-use crate::convert;
 use crate::error::Result;
 use crate::index_spec::IndexSpec;
 use crate::link::Link;
@@ -17,7 +16,7 @@ impl Collection {
     /// `ALREADY_EXISTS` while another one runs, `INVALID_ARGUMENT` naming what is wrong with
     /// the index.
     pub async fn start_trial(&self, column: &str, index: IndexSpec, min_recall: f32) -> Result<()> {
-        self.try_index(column, convert::current(&convert::index(index)), min_recall).await
+        self.try_index(column, index.message(), min_recall).await
     }
 
     /// Like [`start_trial`](Self::start_trial), for an index over the first `dimensions`, or over all
@@ -31,7 +30,7 @@ impl Collection {
         (index, dimensions): (IndexSpec, u32),
         min_recall: f32,
     ) -> Result<()> {
-        let released = convert::current(&convert::index(index));
+        let released = index.message();
         let index = v1::IndexSpec { dimensions: Some(dimensions), ..released };
         self.try_index(column, index, min_recall).await
     }

@@ -53,7 +53,7 @@ pub struct Args {
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
     let file = CollectionFile::read(&args.file)?;
-    let spec = file.spec()?;
+    let spec = file.spec();
     block_on(async {
         let mut client = args.connection.connect().await?;
         if let Some(database) = &file.database {

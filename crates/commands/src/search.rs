@@ -1,9 +1,8 @@
 //! `vicinal search`.
 
-mod examples;
 mod highlights;
 mod question;
-mod tree_file;
+mod stages;
 mod vectors;
 
 use super::get::{row_cells, row_json, shown_names};

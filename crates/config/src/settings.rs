@@ -31,7 +31,7 @@ pub use monitoring::{
     DoctorConfig, ProfilesConfig, SlowConfig, TraceCompression, TraceHeaders, TracesConfig,
 };
 pub use origins::Loaded;
-pub use tiering::{Compression, Eviction, TieringConfig, WarmUp};
+pub use tiering::TieringConfig;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

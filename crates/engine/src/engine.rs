@@ -194,6 +194,7 @@ impl Engine {
 
     pub(crate) fn dispatcher(&self) -> Dispatcher<'_> {
         Dispatcher {
+            resources: self.resources(),
             queues: self.queues(),
             scans: &self.inner.waiting_scans,
             devices: self.devices(),

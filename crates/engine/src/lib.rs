@@ -106,7 +106,7 @@ pub use request::{
     ShardDescription, Stats, Summary, ValueSpread,
 };
 pub use resources::profile::{calibrate, machine_figures, measure_machine};
-pub use search::{MergedHits, PartHits, Window, merge_hits, merge_pages};
+pub use search::{PartHits, merge_hits, merge_pages};
 pub use start::joining::{identity_of, join};
 pub use trees::Rounds;
 pub use vicinal_cluster::{Incarnation, Lane, NodeCounts, Transport};
@@ -135,6 +135,6 @@ pub use vicinal_shard::{
 };
 pub use vicinal_text::{Language, Reading};
 pub use vicinal_tier::{
-    CodecFigures, Compression, Eviction, FarWork, LevelCounters, LevelFigures, StoredPack,
-    TierFigures, TierOptions, UnreadablePack, WarmUp, Warmed,
+    CodecFigures, FarWork, LevelCounters, LevelFigures, StoredPack, TierFigures, TierOptions,
+    UnreadablePack, Warmed,
 };

@@ -28,7 +28,7 @@ mod units;
 pub(crate) use dispatch::Dispatcher;
 pub(crate) use groups::Grouping;
 pub use pages::merge_pages;
-pub use parts::{MergedHits, PartHits, Window, merge_hits};
+pub use parts::{PartHits, merge_hits};
 pub(crate) use ranking::{GroupKey, Groups};
 pub(crate) use request::check_window;
 pub(crate) use shared_scans::WaitingScans;

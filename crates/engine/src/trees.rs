@@ -1,6 +1,6 @@
 //! Searches by trees of stages.
 //!
-//! [`Rounds`] says what to ask next, and fuses. A `Part` answers from the shards of one node. If one
+//! [`Rounds`] says what to ask next, and fuses. A `PartSearch` answers from the shards of one node. If one
 //! node has all shards, both run in one call on one view. Otherwise the tasks travel between them.
 
 mod cursor;
@@ -13,16 +13,15 @@ mod rounds;
 use std::sync::Arc;
 
 use vicinal_tier::Fetcher;
-use vicinal_types::{Cancel, Phase, Result};
+use vicinal_types::{Cancel, Phase, Result, VectorInput};
 
 use self::forest::Forest;
 use self::format::Task;
-use self::part::{Attempt, Part};
+use self::part::{Attempt, PartSearch};
 use crate::handle::CollectionHandle;
-use crate::request::Done;
 use crate::request::explanation::Placement;
-use crate::request::trees::{TreeAnswer, TreeSearch};
-use crate::resources::far_pool::FarTicket;
+use crate::request::trees::{Stage, StageKind, TreeAnswer, TreeSearch};
+use crate::request::{Done, Search};
 use crate::resources::queues::{Pool, Ticket};
 use crate::search::Threads;
 
@@ -38,42 +37,26 @@ impl CollectionHandle {
         cancel: Cancel,
         done: Done<TreeAnswer>,
     ) {
-        let begun = Part::new(self, search, cancel).and_then(|part| {
+        let begun = PartSearch::new(self, search, cancel).and_then(|part| {
             let tasks = part.live.shards.is_part().then(|| format::decode(round)).transpose()?;
             Ok((part.estimated_nanos()?, part, tasks))
         });
-        let (nanos, part, tasks): (_, _, Option<Vec<Task>>) = match begun {
+        let (nanos, part, mut tasks): (_, _, Option<Vec<Task>>) = match begun {
             Ok(begun) => begun,
             Err(error) => return done(Err(error)),
         };
         part.lap(Phase::Plan);
         let (resources, cancel) = (self.resources(), part.cancel.clone());
-        let is_cheap = nanos <= resources.inline_nanos_max();
-        if part.may_need_store() {
-            let ticket = resources.far_ticket(&part.live, &cancel, part.forest.common.partial_ok);
-            let work = move |fetcher: &_| run(&part, tasks.clone(), Some(fetcher), Placement::Pool);
-            return resources.far.run(FarTicket { begins_here: is_cheap, ..ticket }, done, work);
-        }
-        if is_cheap {
-            return done(run(&part, tasks, None, Placement::Inline));
-        }
-        let placement = match Threads::for_work(nanos) {
-            Threads::One => Placement::Pool,
-            Threads::Pool => Placement::Spread(resources.pools.search_threads()),
-        };
+        let partial_ok = part.forest.common.partial_ok;
+        let far =
+            part.may_need_store().then(|| resources.far_ticket(&part.live, &cancel, partial_ok));
         let (collection, quotas) = (Arc::clone(&part.live.info), Arc::clone(&resources.quotas));
-        let ticket = Ticket {
-            collection,
-            quotas,
-            journal: self.terms.journal.clone(),
-            nanos,
-            pool: Pool::Search(None),
-            cancel,
-        };
-        self.engine.queues().submit(ticket, done, move |permit, done| {
-            let answer = run(&part, tasks, None, placement);
-            drop(permit);
-            done(answer);
+        let (journal, pool) = (self.terms.journal.clone(), Pool::Search(None));
+        let ticket = Ticket { collection, quotas, journal, nanos, pool, cancel };
+        self.engine.dispatcher().start_trees(ticket, far, done, move |fetcher, placement| {
+            // Only far values make a search begin again.
+            let tasks = if fetcher.is_some() { tasks.clone() } else { tasks.take() };
+            run(&part, tasks, fetcher, placement)
         });
     }
 
@@ -84,11 +67,28 @@ impl CollectionHandle {
     pub fn rounds(&self, search: TreeSearch) -> Result<Rounds> {
         Ok(Rounds::new(Arc::new(Forest::new(self, self, search)?)))
     }
+
+    /// Begins the rounds of a search for groups by so many dense vectors. The parts get it as it is,
+    /// which every release can answer, and their hits go to [`Rounds::hear_hits`].
+    ///
+    /// # Errors
+    /// `Invalid` for the search.
+    pub fn rounds_of_groups(&self, search: Search, query_count: usize) -> Result<Rounds> {
+        let Search { vector_column, effort, k, offset, group_by, filter, .. } = search;
+        let none = VectorInput::Floats(Vec::new());
+        let stage = Stage::new(StageKind::Dense(vector_column, none.clone(), effort), Vec::new());
+        let common = Search { offset, group_by, filter, ..Search::new(none, k) };
+        let trees = vec![stage; query_count];
+        let mut rounds =
+            self.rounds(TreeSearch { trees, common, highlight: false, explain: None })?;
+        rounds.next_tasks()?;
+        Ok(rounds)
+    }
 }
 
 /// Does the tasks of one round, or all rounds.
 fn run(
-    part: &Part,
+    part: &PartSearch,
     tasks: Option<Vec<Task>>,
     fetcher: Option<&Arc<Fetcher>>,
     placement: Placement,

@@ -1,6 +1,5 @@
 //! Reads JSON piece by piece, so that each fault is told with its place.
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::value::MapDeserializer;
 use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};
@@ -8,8 +7,11 @@ use serde_json::value::RawValue;
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 use std::time::Duration;
+use vicinal_forms::SHOWN_MAX;
 use vicinal_gate::{TEXT_BYTES_MAX, check_text, spend};
 use vicinal_types::{Error, Result, limits};
+
+pub(crate) use vicinal_forms::{AnyCase, at, shown};
 
 /// More keys than any body or row can use.
 pub(crate) const KEYS_MAX: usize = 2 * limits::COLUMNS_MAX;
@@ -24,38 +26,10 @@ const TEXTS_MAX: usize = 4 * OBJECTS_MAX;
 /// The keys whose values are read later, within their own limits.
 const BULKY: [&str; 5] = ["rows", "ids", "values", "texts", "abouts"];
 
-/// The characters of a wrong value that a message shows.
-const SHOWN_MAX: usize = 40;
-
 /// A value that is read once its type is known.
 pub(crate) type Raw = Box<RawValue>;
 
 pub(crate) type Entries<'a> = Vec<(Cow<'a, str>, &'a RawValue)>;
-
-/// One of some names in lower case. A request may spell it in any case.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct AnyCase<T>(pub(crate) T);
-
-impl<'de, T: DeserializeOwned> Deserialize<'de> for AnyCase<T> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let name = shown(&String::deserialize(from)?).to_lowercase();
-        T::deserialize(de::value::StringDeserializer::new(name)).map(Self)
-    }
-}
-
-impl<T: JsonSchema> JsonSchema for AnyCase<T> {
-    fn inline_schema() -> bool {
-        true
-    }
-
-    fn schema_name() -> Cow<'static, str> {
-        T::schema_name()
-    }
-
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        T::json_schema(generator)
-    }
-}
 
 /// The parts of a JSON text, counted without building them.
 #[derive(Default)]
@@ -212,19 +186,6 @@ pub(crate) fn unknown(kind: &str, name: &str, known: &[&str]) -> String {
         Some(_) => format!("there are `{}`", known.join("`, `")),
     };
     format!("there is no {kind} {name:?}; {way_out}")
-}
-
-/// A fault with its place.
-pub(crate) fn at(place: impl Display, reason: impl Display) -> Error {
-    Error::invalid(format!("{place}: {reason}"))
-}
-
-/// The start of a text, for a message.
-pub(crate) fn shown(text: &str) -> String {
-    match text.char_indices().nth(SHOWN_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
 }
 
 pub(crate) fn is_null(value: &RawValue) -> bool {

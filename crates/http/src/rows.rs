@@ -3,13 +3,14 @@
 mod keys;
 mod reading;
 mod scalars;
-mod schemas;
 mod vectors;
 mod writing;
 
 pub(crate) use keys::{Tenant, add_keys, key_text, take_key};
 pub(crate) use reading::{Gaps, columns_of, ids_of, row_batch, single_id, typed_ids};
 pub(crate) use scalars::{integer, parameters_of, scalar};
-pub(crate) use schemas::{AnyRow, AnyValue, Examples, Id, Integer, Parameter, Vector};
 pub(crate) use vectors::query_vectors;
+pub(crate) use vicinal_forms::schemas::{
+    AnyRow, AnyValue, Examples, Id, Integer, Parameters, Vector,
+};
 pub(crate) use writing::{Encoding, IdOut, Row, Table, Typed, Types, single_type, types_of};

@@ -18,6 +18,7 @@ mod faiss;
 mod floats;
 mod hnsw_rs;
 
+use crate::error::check_parameter;
 use crate::{Found, IndexError, Search, TopK, Vectors, Work, scan};
 use std::ops::Range;
 use vicinal_types::{Bitmap, Cancel, ForeignGraph, Stopped, limits};
@@ -115,13 +116,6 @@ impl<'a> ForeignSearch<'a> {
 fn check_graph(graph: ForeignGraph) -> Result<(), IndexError> {
     check_parameter("m", graph.m, 2, 255)?;
     check_parameter("ef_construction", graph.ef_construction, 4, limits::EF_CONSTRUCTION_MAX)
-}
-
-fn check_parameter(name: &'static str, value: u32, min: u32, max: u32) -> Result<(), IndexError> {
-    if (min..=max).contains(&value) {
-        return Ok(());
-    }
-    Err(IndexError::Parameter { name, value, min, max })
 }
 
 /// A little-endian word of a header that is long enough.

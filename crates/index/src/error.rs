@@ -151,6 +151,19 @@ pub enum SearchError {
     Engine(IndexError),
 }
 
+/// Refuses a parameter outside its bounds.
+pub(crate) fn check_parameter(
+    name: &'static str,
+    value: u32,
+    min: u32,
+    max: u32,
+) -> Result<(), IndexError> {
+    if (min..=max).contains(&value) {
+        return Ok(());
+    }
+    Err(IndexError::Parameter { name, value, min, max })
+}
+
 impl From<SearchError> for Error {
     fn from(error: SearchError) -> Self {
         match error {

@@ -11,6 +11,7 @@ mod search;
 
 use crate::codes::blocks::block_count;
 use crate::codes::coded::{Coded, CodedScratch};
+use crate::error::check_parameter;
 use crate::kmeans::coarse::{self, Coarse, CoarseScratch};
 use crate::neighbors::Ranked;
 use crate::pools::Memory;
@@ -204,20 +205,16 @@ fn check(params: IvfParams, vectors: &Vectors) -> Result<(), IndexError> {
         return Err(IndexError::BinaryLists);
     }
     let dim = u32::try_from(kind.dim()).unwrap_or(u32::MAX);
-    let within = |name, value, min, max| {
-        let is_within = (min..=max).contains(&value);
-        is_within.then_some(()).ok_or(IndexError::Parameter { name, value, min, max })
-    };
-    within("lists", params.lists, 0, limits::LISTS_MAX)?;
+    check_parameter("lists", params.lists, 0, limits::LISTS_MAX)?;
     match params.codes {
         IvfCodes::None | IvfCodes::Sq8 => Ok(()),
         IvfCodes::Pq { bits, subvectors } => {
             if bits != 4 && bits != 8 {
                 return Err(IndexError::Parameter { name: "bits", value: bits, min: 4, max: 8 });
             }
-            within("subvectors", subvectors, 0, dim)
+            check_parameter("subvectors", subvectors, 0, dim)
         }
-        IvfCodes::Rabitq { bits } => within("bits", bits, 1, 8),
-        IvfCodes::Scann { subvectors } => within("subvectors", subvectors, 0, dim),
+        IvfCodes::Rabitq { bits } => check_parameter("bits", bits, 1, 8),
+        IvfCodes::Scann { subvectors } => check_parameter("subvectors", subvectors, 0, dim),
     }
 }

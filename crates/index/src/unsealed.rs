@@ -34,15 +34,10 @@ impl GrowingRecords {
 }
 
 impl GrowingHnsw {
-    /// Finds the nearest rows below `visible`, which must not exceed an earlier result of
-    /// [`inserted`](Self::inserted). The caller can compare with the remaining rows itself. A mask
-    /// may cover more rows.
+    /// Finds the nearest rows below `visible`.
     ///
     /// # Errors
-    /// [`Stopped`] when `cancel` says so.
-    ///
-    /// # Panics
-    /// If `query` is not one stored vector, or the mask ends before `visible`.
+    /// As [`GrowingRecords::search`], which also says when it panics.
     pub fn search<'v>(
         &self,
         row: impl Fn(u32) -> &'v [u8],

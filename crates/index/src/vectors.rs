@@ -1,5 +1,6 @@
 //! The stored vectors that an index covers.
 
+use crate::error::check_parameter;
 use crate::{IndexError, OnDisk};
 use bytes::Bytes;
 use std::ops::Range;
@@ -72,10 +73,7 @@ impl Vectors {
             return Err(IndexError::BinaryLists);
         }
         let max = u32::try_from(whole.dim() - 1).unwrap_or(u32::MAX);
-        if !(1..=max).contains(&dimensions) {
-            let name = "dimensions";
-            return Err(IndexError::Parameter { name, value: dimensions, min: 1, max });
-        }
+        check_parameter("dimensions", dimensions, 1, max)?;
         let kind = whole.truncated(dimensions);
         let products = (kind.metric() == Metric::Cosine).then(|| {
             let kind = kind.under(Metric::InnerProduct).expect("all numbers have products");

@@ -5,14 +5,15 @@
 
 mod find;
 mod groups;
+mod hybrid;
 mod iterator;
 mod options;
 mod outputs;
-mod part;
 mod query;
 mod ranker;
 mod rows;
 mod search;
+mod sub_search;
 mod vectors;
 mod walk;
 

@@ -67,11 +67,11 @@ pub(crate) async fn list(
     request: ListSnapshotsRequest,
 ) -> Outcome<ListSnapshotsResponse> {
     let all = named(cx, &request.db_name, &request.collection_name).await?;
-    let summary = |of: Named| SnapshotSummary {
-        create_ts: timestamps::of_unix_ms(of.created_ms).cast_signed(),
-        create_utc_ts: of.created_ms.cast_signed(),
-        name: of.name,
-        description: of.description,
+    let summary = |named: Named| SnapshotSummary {
+        create_ts: timestamps::of_unix_ms(named.created_ms).cast_signed(),
+        create_utc_ts: named.created_ms.cast_signed(),
+        name: named.name,
+        description: named.description,
     };
     Ok(ListSnapshotsResponse {
         status: None,
@@ -86,11 +86,12 @@ pub(crate) async fn describe(
 ) -> Outcome<DescribeSnapshotResponse> {
     let found = find(cx, &request.db_name, &request.collection_name, &request.name).await?;
     let stored = cx.native.snapshot_notes(found.id.clone()).await?;
-    let notes = stored.first().map(|of| notes::decode::<Notes>(of.bytes())).transpose()?.flatten();
+    let notes =
+        stored.first().map(|notes| notes::decode::<Notes>(notes.bytes())).transpose()?.flatten();
     Ok(DescribeSnapshotResponse {
         status: None,
         partition_names: notes
-            .map_or_else(|| vec![DEFAULT_PARTITION.to_owned()], |of| of.partition_names()),
+            .map_or_else(|| vec![DEFAULT_PARTITION.to_owned()], |notes| notes.partition_names()),
         create_ts: timestamps::of_unix_ms(found.created_ms).cast_signed(),
         name: found.name,
         description: found.description,
@@ -115,7 +116,7 @@ pub(crate) async fn restore(
         aliases: false,
     };
     let restoring =
-        async { last(cx.native.restore_snapshot(wanted).await?, |of| of.restored).await };
+        async { last(cx.native.restore_snapshot(wanted).await?, |step| step.restored).await };
     restoring.await.map_err(|failure| match failure.kind() == Some(ErrorKind::AlreadyExists) {
         true => failure.reworded(|reason| format!("duplicate collection: {reason}")),
         false => failure,
@@ -162,7 +163,8 @@ pub(crate) async fn restore_jobs(
 
 /// The restore that made a collection. Notes that came with a later snapshot name another number.
 fn job(view: &View) -> Option<RestoreSnapshotInfo> {
-    let restore = view.notes.restore.as_ref().filter(|of| of.collection_id == view.id())?;
+    let restore =
+        view.notes.restore.as_ref().filter(|restore| restore.collection_id == view.id())?;
     Some(RestoreSnapshotInfo {
         job_id: view.id(),
         snapshot_name: restore.snapshot.clone(),
@@ -178,7 +180,8 @@ fn job(view: &View) -> Option<RestoreSnapshotInfo> {
 
 async fn find(cx: &Context, db_name: &str, collection: &str, name: &str) -> Outcome<Named> {
     check_name(name)?;
-    let found = named(cx, db_name, collection).await?.into_iter().rfind(|of| of.name == name);
+    let found =
+        named(cx, db_name, collection).await?.into_iter().rfind(|snapshot| snapshot.name == name);
     found.ok_or_else(|| {
         Failure::new(SNAPSHOT_MISSING, format!("snapshot not found[snapshot={name}]"))
     })
@@ -199,14 +202,14 @@ async fn named(cx: &Context, db_name: &str, collection: &str) -> Outcome<Vec<Nam
         view.as_ref().and_then(|view| view.as_ref().ok()).map_or(collection, |view| view.name());
     let read = |snapshot: v1::Snapshot| {
         let (name, description) = snapshot.label.strip_prefix(LABEL_START)?.split_once(':')?;
-        let [of] = &snapshot.collections[..] else { return None };
+        let [stored] = &snapshot.collections[..] else { return None };
         let is_asked =
-            of.database == cx.database(db_name) && (own.is_empty() || of.collection == own);
+            stored.database == cx.database(db_name) && (own.is_empty() || stored.collection == own);
         is_asked.then(|| Named {
             id: snapshot.id.clone(),
             name: name.to_owned(),
             description: description.to_owned(),
-            collection: of.collection.clone(),
+            collection: stored.collection.clone(),
             created_ms: snapshot.created_us.cast_unsigned() / 1_000,
         })
     };

@@ -75,10 +75,10 @@ pub(crate) async fn upsert(cx: &Context, request: UpsertRequest) -> Outcome<Muta
         return Err(Failure::invalid("duplicate primary keys are not allowed in the same batch"));
     }
     let batch = Batch { keys, columns };
-    let is_partial =
-        request.partial_update || request.field_ops.iter().any(|of| of.op() != OpType::Replace);
+    let is_partial = request.partial_update
+        || request.field_ops.iter().any(|change| change.op() != OpType::Replace);
     let keys = match is_partial {
-        true => partial::upsert(cx, &view, batch, (partition, &operations)).await?,
+        true => partial::upsert(cx, &view, batch, partition, &operations).await?,
         false => replace(cx, &view, batch, partition).await?,
     };
     let written = written(cx, keys);

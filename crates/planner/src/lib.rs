@@ -79,7 +79,7 @@ pub use search::plan::{
     Candidate, Candidates, Prediction, SearchPlan, Segment, Unlinked, Way, codes_suffice,
     plan_search,
 };
-pub use search::recall::{CONFIDENCE, Grounds, Recall};
+pub use search::recall::{Grounds, Recall};
 pub use search::unit::EffortUnit;
 pub use sizing::Sizing;
 pub use target::{BUILD_PART, FAR_TARGET, INDEX_MEMORY_PERCENT, near_target};

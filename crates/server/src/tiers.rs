@@ -4,8 +4,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_config::{self as settings, Config, ConfigError, TieringConfig};
-use vicinal_engine::{Compression, EngineOptions, Eviction, TierOptions, WarmUp};
+use vicinal_config::{Config, ConfigError, TieringConfig};
+use vicinal_engine::{EngineOptions, TierOptions};
 use vicinal_storage::{Disk as _, DiskLimits, FileDisk, LimitedDisk, PieceCache, taken_bytes};
 use vicinal_store::{ObjectsOptions, SsdCache, StoreObjects};
 use vicinal_types::Result;
@@ -18,25 +18,12 @@ pub(crate) fn options(config: &TieringConfig) -> Result<TierOptions, ConfigError
             reason: format!("cannot be used: {error}"),
         })?;
     }
-    let strategy = |strategy: &settings::WarmUp| match strategy {
-        settings::WarmUp::Frequency => WarmUp::Frequency,
-        settings::WarmUp::Time => WarmUp::Time,
-        settings::WarmUp::Correlation => WarmUp::Correlation,
-    };
     Ok(TierOptions {
         l1_bytes: config.l1_bytes,
-        eviction: match config.eviction {
-            settings::Eviction::Frequency => Eviction::Frequency,
-            settings::Eviction::Lru => Eviction::Lru,
-        },
+        eviction: config.eviction,
         idle: Duration::from_secs(config.idle_s),
-        warm_up: config.warm_up.iter().map(strategy).collect(),
-        compression: match config.compression {
-            settings::Compression::Auto => Compression::Auto,
-            settings::Compression::None => Compression::None,
-            settings::Compression::Lz4 => Compression::Lz4,
-            settings::Compression::Zstd => Compression::Zstd,
-        },
+        warm_up: config.warm_up.clone(),
+        compression: config.compression,
         pack_after: Duration::from_secs(config.pack_after_s),
         sweep: Duration::from_secs(config.sweep_s),
         keep: Duration::from_secs(config.keep_s),

@@ -12,10 +12,12 @@ mod digest;
 mod examples;
 mod explain;
 mod filter;
-mod indexes;
+mod hits;
+mod inquiry;
 mod models;
 mod multi;
 mod options;
+mod repeats;
 mod rows;
 mod scalar_columns;
 mod scalars;
@@ -35,12 +37,6 @@ mod versions;
 #[cfg(test)]
 mod tests;
 
-// Doors that read declarations in another form make their messages with these.
-pub use collections::id_type_out;
-pub use indexes::index_out;
-pub use scalar_columns::scalar_column_out;
-pub use vectors::{element_out, metric_out};
-
 pub(crate) use access::{
     claims_in, grant_in, grant_out, key_limits_in, key_out, principal_out, right_in, role_out,
     user_out,
@@ -51,22 +47,20 @@ pub(crate) use collections::{
     keep_left_out, new_column_in, node_out, spec_in, spec_out, stats_out, summaries_out,
 };
 pub(crate) use digest::{Digest, bind_id};
-pub(crate) use explain::{explain_in, explanation_out, searched_in};
+pub(crate) use explain::explanation_out;
 pub use filter::filter_in;
-pub(crate) use indexes::index_dimensions_of;
-pub(crate) use models::embeddings_of;
+pub(crate) use hits::{found_out, part_hits_in, recall_in, recall_out};
+pub(crate) use inquiry::{Found, Inquiry};
 pub(crate) use multi::new_multi_column_in;
 pub(crate) use options::{
     balance_in, balance_out, consistency_in, level_in, partial_ok_in, request_id_in,
 };
+pub(crate) use repeats::{embeddings_of, index_dimensions_of, repeat_declaration, tiering_of};
 pub(crate) use rows::{
-    columns_in, fetch_ids_in, ids_of, ids_out, positions_out, rows_in, rows_out, scroll_in,
-    update_in, upsert_in, write_ids_in,
+    columns_in, fetch_ids_in, ids_of, positions_out, rows_in, rows_out, scroll_in, update_in,
+    upsert_in, write_ids_in,
 };
-pub(crate) use search::{
-    SearchIn, batch_in, batch_out, group_out, part_hits_in, recall_in, recall_out, search_in,
-    single_out,
-};
+pub(crate) use search::{Asked, search_in};
 pub(crate) use snapshots::{
     create_snapshot_in, created_out, deleted_out, listed_out, progress_out, restore_snapshot_in,
     restored_out, verified_out,
@@ -74,10 +68,7 @@ pub(crate) use snapshots::{
 pub(crate) use stages::{tree_explanation_out, trees_out};
 pub(crate) use tenants::{key_in, key_of, keyed, keys_out, list_tenants_in, names_of, tenant_out};
 pub(crate) use texts::{analysis_out, text_index_in};
-pub(crate) use tiers::{level_out, tier_stats_out, tiering_of, verification_out, warmed_out};
-pub(crate) use trees::{
-    TreesIn, check_stage_count, explained_tree_in, has_trees, is_tree, plain_pages,
-    reads_other_tenants, tree_in, trees_in,
-};
+pub(crate) use tiers::{level_out, tier_stats_out, verification_out, warmed_out};
+pub(crate) use trees::{check_stage_count, reads_other_tenants};
 pub(crate) use trials::{trial_in, trial_out};
 pub(crate) use versions::{versions_in, versions_out};

@@ -20,10 +20,11 @@ mod route;
 mod slow_checks;
 mod table;
 
-pub use convert::{element_out, filter_in, id_type_out, index_out, metric_out, scalar_column_out};
+pub use convert::filter_in;
 pub use handlers::{AccessEdit, Declared, Native, Service, ServiceParts, declaration_out};
 pub use local::{Answers, Boxed};
 pub use monitor::{Collector, settings_signs};
+pub use route::Name;
 pub use table::{Door, Handler, offer_handlers};
 pub use vicinal_engine::{CatalogueNotes, Collection, Database, NotesChange};
 pub use vicinal_models::Models;

@@ -8,7 +8,7 @@ mod search;
 mod trials;
 
 pub(crate) use export::Flow;
-pub(crate) use rows::{StatsOf, all_rows};
+pub(crate) use rows::{ListedRows, StatsOf};
 
 use crate::convert;
 use cache::ResultCache;

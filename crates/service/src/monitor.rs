@@ -94,23 +94,24 @@ impl Monitor {
 
     fn write_slow_entries(&self) {
         let node = self.local.engine.node_id();
-        let entries = self.records.views.take_slow().into_iter().map(|of| slow::entry(node, of));
+        let entries =
+            self.records.views.take_slow().into_iter().map(|record| slow::entry(node, record));
         let entries = entries.collect();
         self.slow.lock().extend(entries);
     }
 
     pub(crate) fn tasks(&self) -> v1::Tasks {
         let activity = self.local.engine.activity();
-        let jobs = |of: &vicinal_engine::Jobs| v1::Jobs {
-            kind: of.kind.to_owned(),
-            running: of.running,
-            waiting: of.waiting,
+        let jobs = |jobs: &vicinal_engine::Jobs| v1::Jobs {
+            kind: jobs.kind.to_owned(),
+            running: jobs.running,
+            waiting: jobs.waiting,
         };
         let queues = [("reads", activity.reads_waiting), ("log", activity.commands_waiting)];
-        let thread = |of: process::Thread| v1::Thread {
-            name: of.name,
-            state: of.state,
-            cpu_us: micros(of.cpu),
+        let thread = |thread: process::Thread| v1::Thread {
+            name: thread.name,
+            state: thread.state,
+            cpu_us: micros(thread.cpu),
         };
         v1::Tasks {
             requests: self.records.views.in_flight(),
@@ -142,9 +143,9 @@ impl Monitor {
             scrape.count("vicinal_disk_free_bytes", &[], free);
         }
         scrape.add("vicinal_cpu_throttled_seconds_total", &[], process::throttled().as_secs_f64());
-        for of in &activity.jobs {
-            for (state, count) in [("running", of.running), ("waiting", of.waiting)] {
-                scrape.count("vicinal_jobs", &[("kind", &of.kind), ("state", &state)], count);
+        for jobs in &activity.jobs {
+            for (state, count) in [("running", jobs.running), ("waiting", jobs.waiting)] {
+                scrape.count("vicinal_jobs", &[("kind", &jobs.kind), ("state", &state)], count);
             }
         }
         for (way, index, count) in engine.plan_counts() {

@@ -1,31 +1,31 @@
 //! Takes a read to the nodes that have its shards.
 //!
-//! A handler gives the [`Router`] its request, and the RPC's row of `methods`. A server without
+//! A handler gives the [`Router`] its request, which is a [`Read`]. A server without
 //! peers answers from its own replicas at once. `docs/internals/routing.md` explains the rest.
 
 mod balance;
 mod forward;
 mod hedge;
 mod merge;
-mod method;
-pub(crate) mod methods;
 mod names;
 mod open_shards;
 mod policy;
+mod read;
 mod reading;
+mod reads;
 mod share;
 mod tally;
 
 pub(crate) use merge::{joined_keys, joined_pages};
-pub(crate) use method::Method;
-pub(crate) use names::Name;
+pub use names::Name;
+pub(crate) use read::Read;
 
 use crate::local::Local;
 use crate::{convert, slow_checks};
 use balance::Loads;
 use hedge::Hedges;
-use method::Kind;
 use policy::ReadPolicy;
+use read::Kind;
 use reading::Reading;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -72,9 +72,9 @@ pub(crate) struct Counts {
 }
 
 /// One request, with everything that stays the same while it is routed.
-struct Job<'a, Q, A> {
+#[derive(Clone, Copy)]
+struct Job<'a> {
     router: &'a Router,
-    method: &'a Method<Q, A>,
     call: &'a Call,
     cancel: &'a CancelOnDrop,
 }
@@ -110,52 +110,42 @@ impl Router {
     }
 
     /// Answers a client's read.
-    pub(crate) async fn read<Q: Clone + Send + Sync, A: Default + Send>(
-        &self,
-        method: &Method<Q, A>,
-        call: &Call,
-        request: Q,
-    ) -> Result<A> {
-        let target = (method.target)(&request);
-        convert::consistency_in(target.options)?;
-        target.trees.iter().try_for_each(convert::check_stage_count)?;
-        call.note_filter(target.filter);
-        let cancel = self.cancel(method.kind, call, target.options);
-        if method.kind != Kind::Figures {
-            call.await_turn(target.database, &cancel).await?;
+    pub(crate) async fn read<Q: Read>(&self, call: &Call, request: Q) -> Result<Q::Answer> {
+        let routing = request.routing();
+        convert::consistency_in(routing.options)?;
+        routing.trees.iter().try_for_each(convert::check_stage_count)?;
+        call.note_filter(routing.filter);
+        let cancel = self.cancel(routing.kind, call, routing.options);
+        if routing.kind != Kind::Figures {
+            call.await_turn(routing.database, &cancel).await?;
         }
-        if target.filter.is_some_and(slow_checks::of_filter)
-            || target.trees.iter().any(slow_checks::of_tree)
+        if routing.filter.is_some_and(slow_checks::of_filter)
+            || routing.trees.iter().any(slow_checks::of_tree)
         {
             slow_checks::step_aside(call, &cancel).await?;
         }
         if self.is_alone() {
-            let collection = call.collection(&self.local.engine, target.database, target.name)?;
+            let collection = call.collection(&self.local.engine, routing.database, routing.name)?;
             if collection.is_splitting() {
-                let job = Job { router: self, method, call, cancel: &cancel };
+                let job = Job { router: self, call, cancel: &cancel };
                 return Box::pin(job.read_splitting(collection, request)).await;
             }
-            return (method.local)(&self.local, call, cancel, collection, request).await;
+            return request.here(&self.local, call, cancel, collection).await;
         }
         // Boxed, so that the requests of a lone server do not carry this state.
-        Box::pin(Job { router: self, method, call, cancel: &cancel }.answer(request)).await
+        Box::pin(Job { router: self, call, cancel: &cancel }.answer(request)).await
     }
 
     /// Like [`read`](Self::read), for one collection of a list. Its quotas are not charged.
-    pub(crate) async fn read_listed<Q: Clone + Send + Sync, A: Default + Send>(
-        &self,
-        method: &Method<Q, A>,
-        call: &Call,
-        request: Q,
-    ) -> Result<A> {
-        let target = (method.target)(&request);
-        let collection = call.granted(&self.local.engine, target.database, target.name)?;
-        let cancel = self.cancel(method.kind, call, None);
+    pub(crate) async fn read_listed<Q: Read>(&self, call: &Call, request: Q) -> Result<Q::Answer> {
+        let routing = request.routing();
+        let collection = call.granted(&self.local.engine, routing.database, routing.name)?;
+        let cancel = self.cancel(routing.kind, call, None);
         if self.is_alone() {
-            return (method.local)(&self.local, call, cancel, collection, request).await;
+            return request.here(&self.local, call, cancel, collection).await;
         }
-        let policy = ReadPolicy::new(method.kind, &target, self.balance)?;
-        let job = Job { router: self, method, call, cancel: &cancel };
+        let policy = ReadPolicy::new(&routing, self.balance)?;
+        let job = Job { router: self, call, cancel: &cancel };
         job.follow(&policy, collection, request).await
     }
 
@@ -165,10 +155,10 @@ impl Router {
     }
 }
 
-impl<Q: Clone + Send + Sync, A: Default + Send> Job<'_, Q, A> {
-    async fn answer(&self, request: Q) -> Result<A> {
-        let Self { router, method, call, cancel, .. } = *self;
-        let policy = ReadPolicy::new(method.kind, &(method.target)(&request), router.balance)?;
+impl Job<'_> {
+    async fn answer<Q: Read>(&self, request: Q) -> Result<Q::Answer> {
+        let Self { router, call, cancel } = *self;
+        let policy = ReadPolicy::new(&request.routing(), router.balance)?;
         let collection = if policy.needs_leaders() {
             router.find(call, cancel, policy.name()).await?
         } else {
@@ -182,18 +172,16 @@ impl<Q: Clone + Send + Sync, A: Default + Send> Job<'_, Q, A> {
     }
 
     /// Reads on a server without peers. At the end of a split that fails for a moment.
-    async fn read_splitting(&self, collection: CollectionHandle, request: Q) -> Result<A> {
-        let Self { router, method, call, cancel } = *self;
+    async fn read_splitting<Q: Read>(
+        &self,
+        collection: CollectionHandle,
+        request: Q,
+    ) -> Result<Q::Answer> {
+        let Self { router, call, cancel } = *self;
         let end = router.local.clock.now() + router.patience;
         loop {
-            let read = (method.local)(
-                &router.local,
-                call,
-                cancel.part(),
-                collection.clone(),
-                request.clone(),
-            );
-            match read.await {
+            match request.clone().here(&router.local, call, cancel.part(), collection.clone()).await
+            {
                 Err(error)
                     if error.kind() == ErrorKind::Unavailable && router.local.clock.now() < end =>
                 {
@@ -206,19 +194,19 @@ impl<Q: Clone + Send + Sync, A: Default + Send> Job<'_, Q, A> {
     }
 
     /// Reads the collection, and begins anew if its name turns out to have changed.
-    async fn follow(
+    async fn follow<Q: Read>(
         &self,
         policy: &ReadPolicy,
         mut collection: CollectionHandle,
         request: Q,
-    ) -> Result<A> {
-        let Self { router, call, cancel, .. } = *self;
+    ) -> Result<Q::Answer> {
+        let Self { router, call, cancel } = *self;
         // A split does not count, since there are only so many.
         let (first_count, mut beginnings) = (collection.shard_count, 0);
         while beginnings < BEGINNINGS_MAX + collection.shard_count.saturating_sub(first_count) {
             beginnings += 1;
             let read = async {
-                Reading::new(self, policy, &collection, &request)?.run(request.clone()).await
+                Reading::new(*self, policy, &collection, &request)?.run(request.clone()).await
             };
             let error = match read.await {
                 Ok(answer) => return Ok(answer),
@@ -244,10 +232,11 @@ impl<Q: Clone + Send + Sync, A: Default + Send> Job<'_, Q, A> {
     }
 
     /// Repeats a request on every live replica. One that fails to answer is left out.
-    async fn tell_all(&self, policy: &ReadPolicy, request: Q) -> Result<()> {
+    async fn tell_all<Q: Read>(&self, policy: &ReadPolicy, request: Q) -> Result<()> {
         let collection =
             self.call.granted(&self.router.local.engine, &policy.database, &policy.name)?;
-        let mut nodes: Vec<_> = collection.routes()?.into_iter().flat_map(|of| of.nodes).collect();
+        let mut nodes: Vec<_> =
+            collection.routes()?.into_iter().flat_map(|route| route.nodes).collect();
         nodes.sort_unstable();
         nodes.dedup();
         for node in nodes {

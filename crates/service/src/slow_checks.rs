@@ -23,9 +23,10 @@ pub(crate) async fn step_aside(call: &Call, cancel: &CancelOnDrop) -> Result<()>
 
 pub(crate) fn of_filter(filter: &v1::Filter) -> bool {
     let has = |word: &str, operators: &[v1::FilterOperator]| match &filter.form {
-        Some(v1::filter::Form::Text(text)) => {
-            text.as_bytes().windows(word.len()).any(|of| of.eq_ignore_ascii_case(word.as_bytes()))
-        }
+        Some(v1::filter::Form::Text(text)) => text
+            .as_bytes()
+            .windows(word.len())
+            .any(|part| part.eq_ignore_ascii_case(word.as_bytes())),
         Some(v1::filter::Form::Tree(tree)) => calls(tree, operators),
         None => false,
     };
@@ -46,7 +47,8 @@ pub(crate) fn of_tree(tree: &v1::Query) -> bool {
 }
 
 fn calls(tree: &v1::Expression, operators: &[v1::FilterOperator]) -> bool {
-    let is_it =
-        |of: &v1::FilterOperator| tree.kind == Some(v1::expression::Kind::Operator(*of as i32));
-    operators.iter().any(is_it) || tree.operands.iter().any(|of| calls(of, operators))
+    let is_it = |operator: &v1::FilterOperator| {
+        tree.kind == Some(v1::expression::Kind::Operator(*operator as i32))
+    };
+    operators.iter().any(is_it) || tree.operands.iter().any(|operand| calls(operand, operators))
 }

@@ -38,8 +38,8 @@ macro_rules! rows {
     ($part:ident; $($kind:ident $rpc:literal $name:ident($request:ty) -> $answer:ty;)+) => {
         impl Compiled {$(
             #[inline(never)]
-            fn $name(of: Arc<Service>, call: Call, request: $request) -> Boxed<'static, Result<$answer>> {
-                Box::pin(async move { of.$name(&call, request).await })
+            fn $name(service: Arc<Service>, call: Call, request: $request) -> Boxed<'static, Result<$answer>> {
+                Box::pin(async move { service.$name(&call, request).await })
             }
         )+}
         impl Native {$(

@@ -16,8 +16,8 @@ pub enum Failure {
 
 impl Failure {
     /// A failure with this message.
-    pub fn new(message: impl Into<String>) -> Self {
-        Self::Message(message.into())
+    pub fn new(message: impl fmt::Display) -> Self {
+        Self::Message(message.to_string())
     }
 
     /// A failure that concerns a file.

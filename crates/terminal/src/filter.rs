@@ -29,7 +29,8 @@ impl FilterArgs {
     /// and those that the filter names too.
     pub fn share_with(&self, formula: &str) -> Result<(Filter, Self), Failure> {
         let is_named = |text: &str, parameter: &str| {
-            names_parameter(text, parameter.split_once('=').map_or(parameter, |(name, _)| name))
+            let name = parameter.split_once('=').map_or(parameter, |(name, _)| name);
+            vicinal_forms::parameter_names(text).any(|named| named == name)
         };
         let filter = self.filter.as_deref();
         let (mut own, mut others) = (self.parameters.clone(), self.parameters.clone());
@@ -96,11 +97,6 @@ fn with_parameters(text: &str, parameters: &[String]) -> Result<Filter, Failure>
         filter = filter.parameter(name, value);
     }
     Ok(filter)
-}
-
-/// Whether a filter or a formula has a parameter of that name.
-pub fn names_parameter(text: &str, name: &str) -> bool {
-    text.split('{').skip(1).any(|rest| rest.split_once('}').is_some_and(|of| of.0.trim() == name))
 }
 
 /// A value as JSON, or else a string.

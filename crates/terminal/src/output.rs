@@ -101,15 +101,7 @@ pub fn cut(text: &str, others: usize) -> String {
 
 /// A bar with rate and remaining time; hidden when standard error is not a terminal.
 pub fn bar(total: u64, what: &str) -> ProgressBar {
-    let bar = ProgressBar::new(total);
-    let template = format!(
-        "{what} {{wide_bar}} {{percent:>3}} %  {{human_pos}}/{{human_len}}  {{per_sec}}  {{eta}} left"
-    );
-    bar.set_style(
-        ProgressStyle::with_template(&template).expect("the template has only known keys"),
-    );
-    bar.enable_steady_tick(Duration::from_millis(200));
-    bar
+    ticking_bar(total, what, "{human_pos}/{human_len}  {per_sec}")
 }
 
 /// A [`bar`] over rows, or a plain count of them where their total is not known.
@@ -126,13 +118,13 @@ pub fn rows_bar(total: Option<u64>, what: &str) -> ProgressBar {
 
 /// A bar over bytes with rate and remaining time; hidden like [`bar`].
 pub fn bytes_bar(what: &str) -> ProgressBar {
-    let bar = ProgressBar::new(0);
-    let template = format!(
-        "{what} {{wide_bar}} {{percent:>3}} %  {{binary_bytes}}/{{binary_total_bytes}}  {{binary_bytes_per_sec}}  {{eta}} left"
-    );
-    bar.set_style(
-        ProgressStyle::with_template(&template).expect("the template has only known keys"),
-    );
+    ticking_bar(0, what, "{binary_bytes}/{binary_total_bytes}  {binary_bytes_per_sec}")
+}
+
+fn ticking_bar(total: u64, what: &str, figures: &str) -> ProgressBar {
+    let template = format!("{what} {{wide_bar}} {{percent:>3}} %  {figures}  {{eta}} left");
+    let style = ProgressStyle::with_template(&template).expect("the template has only known keys");
+    let bar = ProgressBar::new(total).with_style(style);
     bar.enable_steady_tick(Duration::from_millis(200));
     bar
 }

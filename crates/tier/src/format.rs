@@ -9,9 +9,9 @@
 //!
 //! Integers are little-endian. A pack is its pieces, one after another.
 
-use crate::options::Compression;
 use bytes::Bytes;
 use vicinal_storage::PieceKey;
+use vicinal_types::Compression;
 
 /// Bytes behind the content.
 const TRAILER_BYTES: usize = 12;

@@ -31,7 +31,7 @@ pub use counters::{
 };
 pub use fetcher::{Caching, Fetcher, Piece, Reach};
 pub use names::{Hold, head_object, name_prefix, pack_object};
-pub use options::{Compression, Eviction, TierOptions, WarmUp};
+pub use options::TierOptions;
 pub use ownership::Owner;
 pub use pack::{ListPieces, Pack};
 pub use sweep::{NodeNames, Swept};

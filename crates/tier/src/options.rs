@@ -1,9 +1,9 @@
 //! The settings of the tiers.
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_storage::{Objects, PieceCache};
+use vicinal_types::{Compression, Eviction, WarmUp};
 
 /// How a node uses its store.
 #[derive(Clone, Debug)]
@@ -28,42 +28,6 @@ pub struct TierOptions {
     pub sweep: Duration,
     /// How long an object stays after it has lost its name.
     pub keep: Duration,
-}
-
-/// Which pieces leave a full L1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Eviction {
-    /// Those that are read least often, by TinyLFU. A scan cannot push out the others.
-    Frequency,
-    /// Those that were read longest ago.
-    Lru,
-}
-
-/// A strategy of warm-up.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum WarmUp {
-    /// The most read lists after a start, and the codes of a collection's new segments.
-    Frequency,
-    /// A collection before an hour in which it was read a day or a week ago.
-    Time,
-    /// A collection that is often read soon after another.
-    Correlation,
-}
-
-/// How pieces other than vectors and codes are packed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Compression {
-    /// By size: not below 1 KiB, with lz4 below 100 KiB, else with zstd.
-    Auto,
-    /// Not at all.
-    None,
-    /// With lz4.
-    Lz4,
-    /// With zstd at level 1.
-    Zstd,
 }
 
 impl Default for TierOptions {

@@ -8,7 +8,7 @@ pub(crate) use warmth::{Warmth, Wish};
 
 use crate::counters::{TierFigures, UnreadablePack};
 use crate::names::{Held, Hold};
-use crate::options::{Eviction, TierOptions};
+use crate::options::TierOptions;
 use crate::pack::Pack;
 use crate::store::Store;
 use crate::troubles::Troubles;
@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use vicinal_storage::{Disk, PieceKey};
-use vicinal_types::{Clock, CollectionId, Threads};
+use vicinal_types::{Clock, CollectionId, Eviction, Threads};
 
 /// By default L1 has the memory limit divided by this.
 const L1_PART: u64 = 8;

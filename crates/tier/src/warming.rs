@@ -1,7 +1,6 @@
 //! Loads pieces into the caches before anybody asks for them.
 
 use crate::fetcher::{Caching, Fetcher, Piece};
-use crate::options::WarmUp;
 use crate::pack::Pack;
 use crate::tiers::{Tiers, Warmth, Wish};
 use serde::{Deserialize, Serialize};
@@ -10,7 +9,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use vicinal_types::{Cancel, CollectionId, Result, Threads};
+use vicinal_types::{Cancel, CollectionId, Result, Threads, WarmUp};
 
 /// A strategy loads at most so many lists, into this part of the caches.
 const LISTS_MAX: usize = 1_000;

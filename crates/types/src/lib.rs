@@ -193,5 +193,5 @@ pub use stopwatch::{Phase, Stopwatch};
 pub use tenant::TenantKey;
 pub use text_index::{TextColumn, TextIndex};
 pub use threads::Threads;
-pub use tiering::{Tier, Tiering};
+pub use tiering::{Compression, Eviction, Tier, Tiering, WarmUp};
 pub use vector::{ElementType, Metric, VectorType};

@@ -1,4 +1,4 @@
-//! Where the sealed vectors of a collection live.
+//! Where the sealed vectors of a collection live, and how they are packed and cached.
 
 use crate::Error;
 use serde::{Deserialize, Serialize};
@@ -25,6 +25,42 @@ pub struct Tiering {
     pub tier: Tier,
     /// A shard of a far collection stays near until its vectors have this size.
     pub far_above_bytes: u64,
+}
+
+/// Which pieces leave a full L1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Eviction {
+    /// Those that are read least often, by TinyLFU. A scan cannot push out the others.
+    Frequency,
+    /// Those that were read longest ago.
+    Lru,
+}
+
+/// A strategy of warm-up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WarmUp {
+    /// The most read lists after a start, and the codes of a collection's new segments.
+    Frequency,
+    /// A collection before an hour in which it was read a day or a week ago.
+    Time,
+    /// A collection that is often read soon after another.
+    Correlation,
+}
+
+/// How pieces other than vectors and codes are packed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Compression {
+    /// By size: not below 1 KiB, with lz4 below 100 KiB, else with zstd.
+    Auto,
+    /// Not at all.
+    None,
+    /// With lz4.
+    Lz4,
+    /// With zstd at level 1.
+    Zstd,
 }
 
 impl Tiering {

@@ -48,20 +48,8 @@ impl Search<One> {
 /// Lets one piece of code handle both kinds of search. The request stays the same.
 impl From<Search<One>> for Search<OneTree> {
     fn from(search: Search<One>) -> Self {
-        Self {
-            collection: search.collection,
-            vector_column: search.vector_column,
-            vectors: search.vectors,
-            trees: search.trees,
-            highlights: search.highlights,
-            k: search.k,
-            columns: search.columns,
-            params: search.params,
-            options: search.options,
-            filter: search.filter,
-            bounds: search.bounds,
-            queries: PhantomData,
-        }
+        let Search { collection, vectors, trees, message, .. } = search;
+        Self { collection, vectors, trees, message, queries: PhantomData }
     }
 }
 
@@ -69,7 +57,7 @@ impl Search<OneTree> {
     /// Asks where the words of the search stand in each hit.
     #[must_use]
     pub fn highlight(mut self) -> Self {
-        self.highlights = true;
+        self.message.highlight = true;
         self
     }
 
@@ -116,7 +104,7 @@ impl Search<ManyTrees> {
     /// Asks where the words of the search stand in each hit.
     #[must_use]
     pub fn highlight(mut self) -> Self {
-        self.highlights = true;
+        self.message.highlight = true;
         self
     }
 

@@ -31,14 +31,7 @@ impl CollectionSpec {
     /// Says when a write is acknowledged. Default: [`Replication::Quorum`].
     #[must_use]
     pub fn replication(self, mode: Replication) -> Self {
-        let named = [
-            (Replication::Sync, v1::Replication::Sync),
-            (Replication::Async, v1::Replication::Async),
-        ];
-        let sent = named.into_iter().find(|(known, _)| *known == mode);
-        self.scaled(|scaling| {
-            scaling.set_replication(sent.map_or(v1::Replication::Quorum, |of| of.1))
-        })
+        self.scaled(|scaling| scaling.set_replication(mode.into()))
     }
 
     /// Sets how long a write of [`Replication::Sync`] waits for the last voters; 1 to 60,000.

@@ -29,7 +29,7 @@ pub struct EmbedSpec {
 impl MultiSpec {
     /// A column whose vectors have this type: `F32` or `F16`, with inner product or cosine.
     pub fn new(name: impl Into<String>, vector: VectorType) -> Self {
-        let proto::VectorColumn { name, dimension, element, metric, nullable, .. } =
+        let v1::VectorColumn { name, dimension, element, metric, nullable, .. } =
             VectorSpec::new(name, vector).message;
         Self { message: v1::MultiColumn { name, dimension, element, metric, nullable } }
     }
@@ -93,26 +93,20 @@ impl VectorSpec {
         element: ElementType,
         metric: Metric,
     ) -> Self {
-        Self::of(proto::VectorColumn {
-            name: name.into(),
-            element: convert::element(element).into(),
-            metric: convert::metric(metric).into(),
-            ..Default::default()
-        })
-        .embed(model)
+        Self::of(name.into(), 0, element, metric).embed(model)
     }
 
     /// Has the server embed each row that is written without a vector. Without this or
     /// [`without_model`](Self::without_model), an existing column keeps its model.
     #[must_use]
     pub fn embed(self, model: EmbedSpec) -> Self {
-        Self { embed: Some(model.message), ..self }
+        Self { message: v1::VectorColumn { embed: Some(model.message), ..self.message } }
     }
 
     /// Takes the model of an existing column away. Its vectors stay.
     #[must_use]
     pub fn without_model(self) -> Self {
-        Self { embed: Some(v1::Embedding::default()), ..self }
+        self.embed(EmbedSpec::new("", ""))
     }
 }
 

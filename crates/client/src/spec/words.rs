@@ -105,7 +105,7 @@ impl SparseSpec {
     /// Sets the type of the values: `F32` or `F16`.
     #[must_use]
     pub fn element(mut self, element: ElementType) -> Self {
-        self.message.element = convert::element(element).into();
+        self.message.element = v1::ElementType::from(element).into();
         self
     }
 

@@ -1,15 +1,16 @@
 //! The flags that say what is searched for: a vector, a text, examples, several of these, or a
 //! tree.
 
-use super::examples::{Examples, Likeness, Side};
-use super::tree_file::{self, Method};
+use super::stages::{self, Stage};
 use super::vectors::{FileRow, Stored, StoredRow, Typed, listed_names};
 use clap::ArgGroup;
-use std::path::PathBuf;
-use vicinal_client::{
-    Diverse, Filter, Fuse, Nearest, OneTree, Query, Search, SparseVector, Text, Vectors,
-};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use serde::de::DeserializeOwned;
+use std::path::{Path, PathBuf};
+use vicinal_api::v1;
+use vicinal_client::{Filter, OneTree, Search, SparseVector, Vectors};
 use vicinal_files::{Format, parse_multi, parse_sparse};
+use vicinal_forms::{AnyCase, Likeness, Ranking};
 use vicinal_terminal::failure::Failure;
 
 /// At least one of these flags is given.
@@ -132,8 +133,8 @@ struct Words {
 #[derive(Debug, clap::Args)]
 struct Fusion {
     /// How rankings are fused. Default: rrf.
-    #[arg(long, value_name = "METHOD", ignore_case = true, help_heading = WORDS)]
-    fuse: Option<Method>,
+    #[arg(long, value_name = "METHOD", value_parser = fusions(), ignore_case = true, help_heading = WORDS)]
+    fuse: Option<AnyCase<vicinal_forms::Fusion>>,
 
     /// The weight of the words in a fusion. That of a vector is 1.
     #[arg(long, value_name = "WEIGHT", requires = "text", help_heading = WORDS)]
@@ -157,8 +158,8 @@ struct Alike {
 
     /// Search for the examples' mean, by each row's best score, or by the sum of its scores.
     /// Default: average.
-    #[arg(long, value_name = "METHOD", ignore_case = true, requires = "examples", help_heading = EXAMPLES)]
-    like_method: Option<Likeness>,
+    #[arg(long, value_name = "METHOD", value_parser = one_of::<Likeness>(["average", "best", "sum"].into()), ignore_case = true, requires = "examples", help_heading = EXAMPLES)]
+    like_method: Option<AnyCase<Likeness>>,
 
     /// Leave out an example that is not there or has no vector, and do not fail.
     #[arg(long, requires = "examples", help_heading = EXAMPLES)]
@@ -179,13 +180,6 @@ struct Order {
     /// The vectors by which rows differ. Default: --vector-column, or the default column.
     #[arg(long, value_name = "NAME", requires = "diverse", help_heading = ORDER)]
     diverse_column: Option<String>,
-}
-
-/// One of the rankings that the flags ask for.
-enum Ranking<'a> {
-    /// A vector with its column.
-    Vector(Vectors, &'a str),
-    Stage(Box<Query>),
 }
 
 impl Question {
@@ -221,130 +215,139 @@ impl Question {
     ) -> Result<Search<OneTree>, Failure> {
         let collection = stored.collection;
         if let Some(path) = &self.query {
-            return Ok(collection.query(tree_file::read(path, stored).await?));
+            return Ok(collection.query(stages::read(path, stored).await?.into()));
         }
-        let (mut rankings, Fusion { fuse, text_weight, depth }) =
-            (self.rankings(stored).await?, &self.fusion);
+        let (vector, column) = (self.vector(stored).await?, self.vector_column.as_str());
+        let has_first = vector.is_some() || self.about.is_some() || self.has_examples();
+        let sparse_column =
+            self.sparse_column.as_deref().unwrap_or(if has_first { "" } else { column });
+        let is_fused =
+            usize::from(has_first) + self.sparse.iter().len() + self.text.iter().len() > 1;
         let is_reordered = formula.is_some() || self.order.diverse.is_some();
-        let mut tree = if rankings.len() > 1 {
-            let input = |(name, ranking): (&str, Ranking<'_>)| {
-                ranking.into_stage().name(if formula.is_some() { name } else { "" })
-            };
-            Query::fuse(fuse.map(Fuse::from).unwrap_or_default(), rankings.into_iter().map(input))
-        } else if fuse.is_some() || text_weight.is_some() || depth.is_some() && !is_reordered {
-            return Err(Failure::new(
-                "--fuse, --text-weight and --depth need two rankings; give two of --text, --sparse and a vector",
-            ));
-        } else {
-            match rankings.pop().expect("the flags require something to search for").1 {
-                Ranking::Vector(vector, column) if !is_reordered => {
-                    return Ok(collection.search(vector).vector_column(column).into());
-                }
-                only @ (Ranking::Vector(..) | Ranking::Stage(_)) => only.into_stage(),
-            }
+        self.check(has_first, is_fused)?;
+        let sparse = self.sparse.clone().map(|sparse| (Vectors::from(sparse), sparse_column));
+        let mut vectors = [vector.map(|vector| (vector, column)), sparse];
+        if !is_fused
+            && !is_reordered
+            && let Some((vector, column)) = vectors.iter_mut().find_map(Option::take)
+        {
+            return Ok(collection.search(vector).vector_column(column).into());
+        }
+        let [vector, sparse] =
+            vectors.map(|given| given.map(|(vector, column)| nearest(vector, column)));
+        let message = async |stage: Option<Stage>| match stage {
+            Some(stage) => stages::message(&stage, Path::new(""), stored).await.map(Some),
+            None => Ok(None),
         };
-        if let Some(formula) = formula {
-            tree = Query::formula(formula, [tree]);
-        }
-        if let Some(diversity) = self.order.diverse {
-            let how =
-                Diverse::new().column(self.diverse_column(stored).await?).diversity(diversity);
-            tree = Query::diverse(how, tree);
-        }
-        Ok(collection.query(tree.depth(depth.unwrap_or(0))))
+        let column = self.diverse_column(stored).await?.to_owned();
+        let ranking = Ranking {
+            vector: vector.or(message(self.alike()).await?),
+            sparse,
+            text: message(self.words()).await?,
+            fuse: self.fusion.fuse.unwrap_or_default().0,
+            formula: formula.map(Into::into),
+            diverse: self
+                .order
+                .diverse
+                .map(|diversity| v1::Diverse { column, diversity: Some(diversity) }),
+            depth: self.fusion.depth.unwrap_or(0),
+        };
+        Ok(collection.query(ranking.tree().into()))
+    }
+
+    /// Refuses the flags that would have no effect. `has_first` tells of a ranking in --vector-column.
+    fn check(&self, has_first: bool, is_fused: bool) -> Result<(), Failure> {
+        let (Fusion { fuse, text_weight, depth }, order) = (&self.fusion, &self.order);
+        let has_column = has_first
+            || self.sparse.is_some() && self.sparse_column.is_none()
+            || order.diverse.is_some() && order.diverse_column.is_none();
+        let is_cut = order.formula.is_some() || order.diverse.is_some();
+        Err(Failure::new(if !self.vector_column.is_empty() && !has_column {
+            "--vector-column needs a vector: --id, --vector, --file, --about or --like"
+        } else if !is_fused
+            && (fuse.is_some() || text_weight.is_some() || depth.is_some() && !is_cut)
+        {
+            "--fuse, --text-weight and --depth need two rankings; give two of --text, --sparse and a vector"
+        } else {
+            return Ok(());
+        }))
     }
 
     async fn diverse_column(&self, stored: Stored<'_>) -> Result<&str, Failure> {
         let searched = self.vector_column.as_str();
         Ok(match &self.order.diverse_column {
             Some(column) => column,
-            None if searched.is_empty() => "",
+            None if searched.is_empty() || self.order.diverse.is_none() => "",
             None if listed_names(&stored.collection.describe().await?).contains(&searched) => "",
             None => searched,
         })
     }
 
-    /// The rankings, each with its name in a formula.
-    async fn rankings(
-        &self,
-        stored: Stored<'_>,
-    ) -> Result<Vec<(&'static str, Ranking<'_>)>, Failure> {
-        let first = self.by_vector(stored).await?;
-        let mut column = if first.is_some() { "" } else { self.vector_column.as_str() };
-        let mut rankings = Vec::from_iter(first.map(|first| ("vector_score", first)));
-        if let Some(sparse) = &self.sparse {
-            let own = self.sparse_column.as_deref().unwrap_or_else(|| std::mem::take(&mut column));
-            rankings.push(("sparse_score", Ranking::Vector(sparse.clone().into(), own)));
-        }
-        if !column.is_empty()
-            && (self.order.diverse.is_none() || self.order.diverse_column.is_some())
-        {
-            return Err(Failure::new(
-                "--vector-column needs a vector: --id, --vector, --file, --about or --like",
-            ));
-        }
-        if let Some(text) = &self.text {
-            let stage =
-                self.fusion.text_weight.into_iter().fold(self.words.stage(text), Query::weight);
-            rankings.push(("text_score", Ranking::stage(stage)));
-        }
-        Ok(rankings)
+    /// The stage of --about, or of --like and --unlike.
+    fn alike(&self) -> Option<Stage> {
+        let side = |ids: &[String]| (!ids.is_empty()).then(|| ids.into());
+        (self.about.is_some() || self.has_examples()).then(|| Stage {
+            about: self.about.clone(),
+            like: side(&self.alike.like),
+            unlike: side(&self.alike.unlike),
+            method: self.alike.like_method,
+            skip_missing: self.alike.skip_missing,
+            column: Some(self.vector_column.clone()),
+            ..Stage::default()
+        })
     }
 
-    /// The ranking in --vector-column, unless it is by --sparse.
-    async fn by_vector(&self, stored: Stored<'_>) -> Result<Option<Ranking<'_>>, Failure> {
+    /// The stage of --text.
+    fn words(&self) -> Option<Stage> {
+        let Words { all_words, min_words, syntax, typos, prefix, .. } = self.words;
+        let (text, index) = (Some(self.text.clone()?), self.words.text_index.clone());
+        let weight = self.fusion.text_weight;
+        Some(Stage {
+            text,
+            index,
+            all_words,
+            min_words,
+            syntax,
+            typos,
+            prefix,
+            weight,
+            ..Stage::default()
+        })
+    }
+
+    /// The vector for --vector-column, unless it is that of --sparse.
+    async fn vector(&self, stored: Stored<'_>) -> Result<Option<Vectors>, Failure> {
         let column = self.vector_column.as_str();
-        if let Some(text) = &self.about {
-            return Ok(Some(Ranking::stage(Query::nearest(Nearest::about(text).column(column)))));
-        }
-        if self.has_examples() {
-            let side = |ids: &[String]| Side { ids: ids.to_vec(), ..Side::default() };
-            let examples = Examples {
-                like: side(&self.alike.like),
-                unlike: side(&self.alike.unlike),
-                method: self.alike.like_method,
-                column,
-                key: None,
-                skips_missing: self.alike.skip_missing,
-            };
-            return Ok(Some(Ranking::stage(Query::recommend(examples.read(stored).await?))));
-        }
-        let vector = match (&self.id, &self.file, &self.multi) {
+        Ok(match (&self.id, &self.file, &self.multi, &self.vector) {
             (Some(id), ..) => Some(StoredRow { id, column }.read(stored).await?),
-            (None, Some(file), _) => {
+            (_, Some(file), ..) => {
                 let (row, format) = ((!self.all_rows).then_some(self.row), self.format);
                 Some(FileRow { file, row, column: self.column.as_deref(), format }.read()?)
             }
-            (None, None, Some(list)) => Some(Vectors::of_lists([list])?),
-            (None, None, None) => match &self.vector {
-                Some(parts) => Some(Typed::read(parts, column, stored).await?),
-                None => None,
-            },
-        };
-        Ok(vector.map(|vector| Ranking::Vector(vector, column)))
+            (_, _, Some(list), _) => Some(Vectors::of_lists([list])?),
+            (.., Some(parts)) => Some(Typed::read(parts, column, stored).await?),
+            (None, None, None, None) => None,
+        })
     }
 }
 
-impl Ranking<'_> {
-    fn stage(stage: Query) -> Self {
-        Self::Stage(Box::new(stage))
-    }
-
-    fn into_stage(self) -> Query {
-        match self {
-            Self::Vector(vector, column) => Query::nearest(Nearest::new(vector).column(column)),
-            Self::Stage(stage) => *stage,
-        }
-    }
+fn nearest(vector: Vectors, column: &str) -> v1::Query {
+    let nearest = v1::Nearest {
+        column: column.to_owned(),
+        vector: Some(vector.into()),
+        ..Default::default()
+    };
+    v1::Query { kind: Some(v1::query::Kind::Nearest(nearest)), ..Default::default() }
 }
 
-impl Words {
-    fn stage(&self, text: &str) -> Query {
-        let index = self.text_index.as_deref().unwrap_or_default();
-        let text = Text::new(text).index(index).min_words(self.min_words.unwrap_or(0));
-        let text = if self.all_words { text.all_words() } else { text };
-        let text = if self.typos { text.typos() } else { text };
-        let text = if self.prefix { text.prefix() } else { text };
-        Query::text(if self.syntax { text.syntax() } else { text })
-    }
+fn fusions() -> impl TypedValueParser<Value = AnyCase<vicinal_forms::Fusion>> {
+    let min_max = PossibleValue::new("min_max").aliases(["min-max", "minmax"]);
+    one_of(["rrf".into(), min_max, "dbsf".into(), "arctan".into()].into())
+}
+
+/// Reads one of some names as the file of --query would.
+fn one_of<T: DeserializeOwned + Clone + Send + Sync + 'static>(
+    names: PossibleValuesParser,
+) -> impl TypedValueParser<Value = AnyCase<T>> {
+    names.try_map(|name| serde_json::from_value(name.into()))
 }

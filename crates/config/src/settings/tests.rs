@@ -1,10 +1,10 @@
 //! The file, the variables and the limits.
 
-use super::{Compression, Config, Eviction, Loaded, WarmUp};
+use super::{Config, Loaded};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use vicinal_types::{Quota, Tier, Tiering};
+use vicinal_types::{Compression, Eviction, Quota, Tier, Tiering, WarmUp};
 
 fn shipped() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../configs/vicinal.yaml")

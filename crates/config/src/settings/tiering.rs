@@ -5,7 +5,7 @@ use super::check::within;
 use super::error::ConfigError;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
-use vicinal_types::{Tier, Tiering};
+use vicinal_types::{Compression, Eviction, Tier, Tiering, WarmUp};
 
 const MIB: u64 = 1 << 20;
 
@@ -50,42 +50,6 @@ pub struct TieringConfig {
     pub tier: Tier,
     /// The size up to which their shards stay near, if they name none.
     pub far_above_bytes: u64,
-}
-
-/// Which pieces leave a full L1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Eviction {
-    /// Those that are read least often.
-    Frequency,
-    /// Those that were read longest ago.
-    Lru,
-}
-
-/// A strategy of warm-up.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum WarmUp {
-    /// The most read lists after a start, and the codes of a collection's new segments.
-    Frequency,
-    /// A collection before an hour in which it was read a day or a week ago.
-    Time,
-    /// A collection that is often read soon after another.
-    Correlation,
-}
-
-/// How pieces other than vectors and codes are packed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Compression {
-    /// By size.
-    Auto,
-    /// Not at all.
-    None,
-    /// With lz4.
-    Lz4,
-    /// With zstd.
-    Zstd,
 }
 
 impl Default for TieringConfig {

@@ -81,30 +81,6 @@ impl Kernels {
         unsafe { (self.subset_sums)(values, out) }
     }
 
-    /// [`Self::l2_u4`] of a code and every one of the contiguous `rows`.
-    ///
-    /// # Panics
-    /// If `query` is empty, or `rows` does not hold one code of the query's length per entry of
-    /// `out`.
-    #[inline]
-    pub fn l2_u4_rows(&self, query: &[u8], rows: &[u8], out: &mut [f32]) {
-        check_rows(query.len(), rows.len(), out.len());
-        // SAFETY: the instruction set is present, by the invariant of `Kernels`.
-        unsafe { (self.l2_u4.rows)(query, rows, out) }
-    }
-
-    /// [`Self::dot_u4`] of a code and every one of the contiguous `rows`.
-    ///
-    /// # Panics
-    /// If `query` is empty, or `rows` does not hold one code of the query's length per entry of
-    /// `out`.
-    #[inline]
-    pub fn dot_u4_rows(&self, query: &[u8], rows: &[u8], out: &mut [f32]) {
-        check_rows(query.len(), rows.len(), out.len());
-        // SAFETY: the instruction set is present, by the invariant of `Kernels`.
-        unsafe { (self.dot_u4.rows)(query, rows, out) }
-    }
-
     /// The sum of the entries that a code of 8-bit parts chooses from the parts'
     /// tables of 256 entries each.
     ///

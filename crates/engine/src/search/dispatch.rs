@@ -6,11 +6,14 @@ use super::threads::Threads;
 use super::{Kind, Plan, Request};
 use crate::request::explanation::Placement;
 use crate::request::{Done, SearchAnswer};
+use crate::resources::Resources;
+use crate::resources::far_pool::FarTicket;
 use crate::resources::queues::{EVALUATE_NANOS_MAX, Pool, Queues, Ticket};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_exec::Permit;
 use vicinal_shard::Devices;
+use vicinal_tier::{Fetcher, Reach};
 use vicinal_types::Result;
 
 /// The minimum cost at admission for a search whose cost is unknown until its filter is evaluated.
@@ -18,6 +21,7 @@ const UNKNOWN_NANOS_MIN: u64 = 100_000;
 
 /// The places that a search can be sent to.
 pub(crate) struct Dispatcher<'a> {
+    pub(crate) resources: &'a Resources,
     pub(crate) queues: &'a Queues,
     pub(crate) scans: &'a Arc<WaitingScans>,
     pub(crate) devices: Option<&'a Arc<Devices>>,
@@ -42,6 +46,38 @@ impl Dispatcher<'_> {
                 Placement::Pool | Placement::Spread(_) => self.submit(plan, done),
             },
         }
+    }
+
+    /// Runs a search by trees, which plans its stages as it goes. With `far`, it tries L1 where it
+    /// would run anyway, and begins again on the far pool after a miss.
+    pub(crate) fn start_trees<T: 'static>(
+        &self,
+        ticket: Ticket,
+        far: Option<FarTicket>,
+        done: Done<T>,
+        mut work: impl FnMut(Option<&Arc<Fetcher>>, Placement) -> Result<T> + Send + 'static,
+    ) {
+        let is_cheap = ticket.nanos <= self.resources.inline_nanos_max();
+        let placement =
+            if is_cheap { Placement::Inline } else { on_pool(self.resources, ticket.nanos) };
+        let far = far.map(|ticket| (Arc::clone(&self.resources.far), ticket));
+        let run = move |permit: Option<Permit>, done: Done<T>| match far {
+            Some((pool, ticket)) => pool.run(ticket, done, move |fetcher| {
+                work(
+                    Some(fetcher),
+                    if fetcher.reach() == Reach::L1 { placement } else { Placement::Pool },
+                )
+            }),
+            None => {
+                let answer = work(None, placement);
+                drop(permit);
+                done(answer);
+            }
+        };
+        if is_cheap {
+            return run(None, done);
+        }
+        self.queues.submit(ticket, done, move |permit, done| run(Some(permit), done));
     }
 
     /// Chooses the thread on which a search of far segments tries L1.
@@ -141,9 +177,14 @@ impl Plan {
         {
             return Placement::Inline;
         }
-        match Threads::for_work(self.shared_nanos()) {
-            Threads::One => Placement::Pool,
-            Threads::Pool => Placement::Spread(self.resources.pools.search_threads()),
-        }
+        on_pool(&self.resources, self.shared_nanos())
+    }
+}
+
+/// Where work of this length runs, if it is too long for the calling thread.
+fn on_pool(resources: &Resources, nanos: u64) -> Placement {
+    match Threads::for_work(nanos) {
+        Threads::One => Placement::Pool,
+        Threads::Pool => Placement::Spread(resources.pools.search_threads()),
     }
 }

@@ -27,7 +27,10 @@ impl Cursor {
         let Statistics { row_count, length_sum, word_rows } = &self.statistics;
         let mut bytes = [&[BY_KEYS][..], &search.to_le_bytes(), &self.score.to_le_bytes()].concat();
         bytes.extend(
-            [row_count, length_sum].into_iter().chain(word_rows).flat_map(|of| of.to_le_bytes()),
+            [row_count, length_sum]
+                .into_iter()
+                .chain(word_rows)
+                .flat_map(|count| count.to_le_bytes()),
         );
         encode_name(self.id.borrowed(), &mut bytes);
         bytes
@@ -38,7 +41,7 @@ impl Cursor {
         let rest = bytes.strip_prefix(&[BY_KEYS])?.strip_prefix(&search.to_le_bytes())?;
         let (score, rest) = rest.split_first_chunk()?;
         let (numbers, id) = rest.split_at_checked(8 * (2 + word_count))?;
-        let mut numbers = numbers.as_chunks().0.iter().map(|of| u64::from_le_bytes(*of));
+        let mut numbers = numbers.as_chunks().0.iter().map(|bytes| u64::from_le_bytes(*bytes));
         let statistics = Statistics {
             row_count: numbers.next()?,
             length_sum: numbers.next()?,

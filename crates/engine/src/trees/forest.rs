@@ -213,7 +213,8 @@ impl Forest {
     }
 
     fn check_batch(&self) -> Result<()> {
-        let of_stage = |of: &Checked| of.depth + of.examples.as_deref().map_or(0, Examples::len);
+        let of_stage =
+            |stage: &Checked| stage.depth + stage.examples.as_deref().map_or(0, Examples::len);
         let rows: usize = self.stages.iter().map(of_stage).sum();
         if rows > HITS_MAX {
             return Err(Error::invalid(format!(
@@ -249,7 +250,8 @@ impl Forest {
         }
         let (first, top) = (self.stages.len(), Stage { radius: radius.or(top.radius), ..top });
         let at = self.add(top, Above { schema, filter, depth })?;
-        let of_inputs: usize = self.stages[at].inputs.iter().map(|of| self.stages[*of].depth).sum();
+        let of_inputs: usize =
+            self.stages[at].inputs.iter().map(|input| self.stages[*input].depth).sum();
         let top = &mut self.stages[at];
         (top.is_top, top.is_shown) = (true, !top.name.is_empty());
         // One row more than a page says whether another follows.
@@ -326,7 +328,7 @@ impl Forest {
             StageKind::Fuse(method) => Action::Fuse(method),
             StageKind::Formula(written) => {
                 let below = self.stages.iter().enumerate().skip(known.first);
-                let formula = Formula::new((written, schema, self.now), known.inputs[0], below)?;
+                let formula = Formula::new(written, schema, self.now, known.inputs[0], below)?;
                 Action::Formula(Box::new(formula))
             }
             StageKind::Diverse(column, diversity) => {

@@ -83,6 +83,9 @@ pub(super) struct Reply {
 /// What the score of a row is made of.
 pub(super) type Terms = Vec<(String, Option<f64>)>;
 
+/// The number of a row's segment in a view, and its row there.
+pub(super) type Place = (usize, u32);
+
 /// A row that a stage hands up.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Row {
@@ -95,7 +98,7 @@ pub(super) struct Row {
     pub(super) load: Option<Box<Load>>,
     /// Its segment and its row there, as long as it stays with one view.
     #[serde(skip)]
-    pub(super) place: Option<(usize, u32)>,
+    pub(super) place: Option<Place>,
     /// The number of the reply that it came in.
     #[serde(skip)]
     pub(super) part: usize,
@@ -117,6 +120,13 @@ struct StatisticsFields {
     word_rows: Vec<u64>,
 }
 
+impl Task {
+    /// The groups of its rows, which stand group by group.
+    pub(super) fn group_keys(&self) -> Vec<Option<ScalarValue>> {
+        self.rows.chunk_by(|a, b| a.key == b.key).map(|rows| rows[0].key.clone()).collect()
+    }
+}
+
 impl Work {
     /// Whether it needs only the segments of the task's rows.
     pub(super) fn is_by_id(self) -> bool {
@@ -136,8 +146,12 @@ impl Work {
 }
 
 impl Row {
-    pub(super) fn new(id: RowName, score: f32, place: Option<(usize, u32)>) -> Self {
+    pub(super) fn new(id: RowName, score: f32, place: Option<Place>) -> Self {
         Self { id, bits: score.to_bits(), key: None, load: None, place, part: 0 }
+    }
+
+    pub(super) fn in_group(self, key: Option<ScalarValue>) -> Self {
+        Self { key, ..self }
     }
 
     pub(super) fn score(&self) -> f32 {

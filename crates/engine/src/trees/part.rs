@@ -22,7 +22,7 @@ use vicinal_tier::Fetcher;
 use vicinal_types::{Bitmap, Cancel, Error, ErrorKind, Ids, Phase, Result, RowBatch, TenantKey};
 
 use super::forest::{Action, Checked, Forest, NO_FILTER};
-use super::format::{self, Reply, Row, Task, Work};
+use super::format::{self, Place, Reply, Row, Task, Work};
 use crate::catalogue::LiveCollection;
 use crate::handle::CollectionHandle;
 use crate::journal::Journal;
@@ -39,7 +39,7 @@ const ROW_NANOS: u64 = 300;
 const GROUPS_NANOS: u64 = 1_500_000;
 
 /// A checked search with its view of this node's shards.
-pub(super) struct Part {
+pub(super) struct PartSearch {
     pub(super) resources: Arc<Resources>,
     pub(super) live: Arc<LiveCollection>,
     pub(super) forest: Arc<Forest>,
@@ -59,7 +59,7 @@ pub(super) struct Part {
 
 /// One run of a search. It is repeated if far values are missing.
 pub(super) struct Attempt<'a> {
-    part: &'a Part,
+    part: &'a PartSearch,
     fetcher: Option<&'a Arc<Fetcher>>,
     threads: Threads,
     /// Rank: a leaf.
@@ -78,14 +78,14 @@ struct Gathered {
 /// A task with all that it needs.
 struct Job<'a> {
     attempt: &'a Attempt<'a>,
-    part: &'a Part,
+    part: &'a PartSearch,
     view: &'a Arc<View>,
     task: &'a Task,
     stage: &'a Checked,
     threads: Threads,
 }
 
-impl Part {
+impl PartSearch {
     pub(super) fn new(
         handle: &CollectionHandle,
         search: TreeSearch,
@@ -116,8 +116,9 @@ impl Part {
     /// About the time of all rounds. The first tree stands for the others.
     pub(super) fn estimated_nanos(&self) -> Result<u64> {
         let mut nanos = self.forest.grouping.as_ref().map_or(0, |_| GROUPS_NANOS);
-        let of_filter =
-            |at: usize| self.filters[at].as_ref().map_or(0, |of| of.estimated_nanos(&self.view));
+        let of_filter = |at: usize| {
+            self.filters[at].as_ref().map_or(0, |filter| filter.estimated_nanos(&self.view))
+        };
         for stage in &self.forest.stages[self.forest.trees[0].clone()] {
             nanos += ROW_NANOS * stage.depth as u64;
             nanos += if stage.filter == self.forest.filter { 0 } else { of_filter(stage.filter) };
@@ -172,18 +173,18 @@ impl Part {
         // This view has all tenants, and the filters may not test the key.
         let seen = if tasks[0].work == Work::Look { &self.allowed } else { &self.tenants };
         found.retain(|row| tenants::is_among(names.get(row.asked), seen.as_deref()));
-        let places = Vec::from_iter(found.iter().map(|of| (of.segment, of.row)));
+        let places = Vec::from_iter(found.iter().map(|row| (row.segment, row.row)));
         let is_unfiltered = matches!(tasks[0].work, Work::Judge | Work::Look);
         let filter = &self.filters[if is_unfiltered { NO_FILTER } else { self.forest.filter }];
         let passing = filter
             .as_ref()
-            .map(|of| of.passing_places(&view, &places, &self.cancel))
+            .map(|filter| filter.passing_places(&view, &places, &self.cancel))
             .transpose()?;
         let mut rows = Vec::from_iter(tasks.iter_mut().flat_map(|task| &mut task.rows));
         rows.iter_mut().for_each(|row| row.place = None);
         for (at, (found, place)) in (0..).zip(found.iter().zip(places)) {
             rows[found.asked].place =
-                passing.as_ref().is_none_or(|of| of.contains(at)).then_some(place);
+                passing.as_ref().is_none_or(|rows| rows.contains(at)).then_some(place);
         }
         tasks.iter_mut().for_each(|task| task.rows.retain(|row| row.place.is_some()));
         Ok(view)
@@ -191,7 +192,11 @@ impl Part {
 }
 
 impl<'a> Attempt<'a> {
-    pub(super) fn new(part: &'a Part, fetcher: Option<&'a Arc<Fetcher>>, threads: Threads) -> Self {
+    pub(super) fn new(
+        part: &'a PartSearch,
+        fetcher: Option<&'a Arc<Fetcher>>,
+        threads: Threads,
+    ) -> Self {
         let segments = u32::try_from(part.view.segments.len()).unwrap_or(u32::MAX);
         let report =
             SearchReport { segments, recall: Some(Recall::EXACT), ..SearchReport::default() };
@@ -239,11 +244,13 @@ impl<'a> Attempt<'a> {
     /// Adds the columns, highlights and figures to an answer.
     pub(super) fn complete(self, mut answer: TreeAnswer) -> Result<TreeAnswer> {
         let Gathered { mut report, mut missing, fetched, room } = self.gathered.into_inner();
-        missing.extend(self.fetcher.iter().flat_map(|of| lost_lines(&self.part.view, of)));
+        missing
+            .extend(self.fetcher.iter().flat_map(|fetcher| lost_lines(&self.part.view, fetcher)));
         missing.sort_unstable();
         missing.dedup();
         report.recall.take_if(|_| !missing.is_empty() || !self.part.view.damaged.is_empty());
-        report.far = self.fetcher.filter(|_| self.part.view.has_far()).map(|of| of.work());
+        report.far =
+            self.fetcher.filter(|_| self.part.view.has_far()).map(|fetcher| fetcher.work());
         for (at, (rows, keys, highlights)) in fetched.into_iter().enumerate() {
             answer.highlights.push(highlights);
             match answer.found.results.get_mut(at) {
@@ -267,11 +274,11 @@ impl<'a> Attempt<'a> {
     fn is_lost(&self, view: &View, at: usize) -> bool {
         self.fetcher
             .zip(view.segments[at].far())
-            .is_some_and(|(of, far)| of.loss(&far.pack).is_some())
+            .is_some_and(|(fetcher, far)| fetcher.loss(&far.pack).is_some())
     }
 
     /// Adds the figures of one stage.
-    fn note(&self, (report, missing): (SearchReport, Vec<String>)) {
+    fn note(&self, report: SearchReport, missing: Vec<String>) {
         let Gathered { report: all, missing: lines, .. } = &mut *self.gathered.lock();
         all.distances += report.distances;
         all.scanned_segments = all.scanned_segments.max(report.scanned_segments);
@@ -289,7 +296,8 @@ impl Job<'_> {
             Work::Score => self.search(Some(self.among()?)),
             Work::Judge => {
                 let among = self.among()?;
-                let passes = self.task.rows.first().map(|_| among.iter().any(|of| of.count > 0));
+                let passes =
+                    self.task.rows.first().map(|_| among.iter().any(|rows| rows.count > 0));
                 Ok(Reply { passes, summands: self.summands()?, ..self.search(Some(among))? })
             }
             Work::Group => {
@@ -307,7 +315,7 @@ impl Job<'_> {
             _ if self.stage.examples.is_some() => self.search_examples(among),
             Action::Dense { .. } => self.search_dense(among),
             Action::Sparse(..) | Action::Text(..) => self.search_keys(among.as_deref()),
-            Action::Multi(query, effort) => self.search_multi((query, *effort), among.as_deref()),
+            Action::Multi(query, effort) => self.search_multi(query, *effort, among.as_deref()),
             Action::Formula(formula) => self.score_by(formula),
             Action::Fuse(_) | Action::Diverse(_) => Ok(Reply::default()),
         }
@@ -351,21 +359,21 @@ impl Job<'_> {
     }
 
     /// The same rows in the task's order, with their places.
-    fn passing_rows(&self) -> Result<Vec<(&Row, (usize, u32))>> {
+    fn passing_rows(&self) -> Result<Vec<(&Row, Place)>> {
         let rows = self.task.rows.iter().filter_map(|row| Some((row, row.place?)));
         let places = Vec::from_iter(rows.clone().map(|(_, place)| place));
         // Within one view, the inputs have had the same filter.
         let is_known = self.task.work == Work::Score && Arc::ptr_eq(self.view, &self.part.view);
         let filter = self.part.filters[self.stage.filter].as_ref().filter(|_| !is_known);
         let passing = filter
-            .map(|of| of.passing_places(self.view, &places, &self.part.cancel))
+            .map(|filter| filter.passing_places(self.view, &places, &self.part.cancel))
             .transpose()?;
-        let passes = |at: u32| passing.as_ref().is_none_or(|of| of.contains(at));
+        let passes = |at: u32| passing.as_ref().is_none_or(|rows| rows.contains(at));
         Ok((0..).zip(rows).filter(|(at, _)| passes(*at)).map(|(_, row)| row).collect())
     }
 
     /// Some places as a set for each segment.
-    fn sets_of(&self, places: impl Iterator<Item = (usize, u32)>) -> Vec<Passing> {
+    fn sets_of(&self, places: impl Iterator<Item = Place>) -> Vec<Passing> {
         let mut sets = vec![None; self.view.segments.len()];
         for (segment, row) in places {
             let empty = || Bitmap::new(self.view.segments[segment].row_count() as usize);
@@ -400,7 +408,7 @@ impl Job<'_> {
         }
     }
 
-    fn row(&self, (segment, row): (usize, u32), score: f32) -> Row {
+    fn row(&self, (segment, row): Place, score: f32) -> Row {
         let name = name_of(self.view, segment, row).to_name();
         Row::new(name, score, Arc::ptr_eq(self.view, &self.part.view).then_some((segment, row)))
     }

@@ -5,6 +5,7 @@ mod answer;
 mod diverse;
 mod examples;
 mod formula;
+mod groups;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -20,7 +21,6 @@ use super::format::{self, Queries, Reply, Row, Task, Terms, Work};
 use super::fusion::fuse;
 use crate::request::HitGroup;
 use crate::request::trees::{FuseMethod, StageSegment, TreeExplain};
-use crate::search::{GroupKey, Groups};
 
 /// How often a tree begins anew because a hit was gone when its columns were fetched. After that,
 /// such hits are left out.
@@ -110,8 +110,9 @@ impl Rounds {
             if matches!(self.forest.explain, Some(TreeExplain::Why(_))) {
                 self.asked.extend(stages.map(|(at, _)| (at, Work::Judge)));
             } else if self.forest.fetches() {
-                self.asked
-                    .extend(stages.filter(|(_, of)| of.is_top).map(|(at, _)| (at, Work::Fetch)));
+                self.asked.extend(
+                    stages.filter(|(_, stage)| stage.is_top).map(|(at, _)| (at, Work::Fetch)),
+                );
             }
         }
         let tasks = self.asked.iter().map(|&(stage, work)| self.task(stage, work));
@@ -163,7 +164,7 @@ impl Rounds {
                 Work::Judge => state.judged = all,
             }
             if matches!(work, Work::Find | Work::Refill) && parts.len() > 1 {
-                self.trim_groups(at)?;
+                self.settle_groups(at)?;
             }
         }
         Ok(())
@@ -247,33 +248,9 @@ impl Rounds {
         let hits = Vec::from_iter(places.map(|at| &rows[at]).filter(is_there));
         let groups = hits
             .chunk_by(|a, b| a.key == b.key)
-            .map(|of| HitGroup { key: of[0].key.clone(), rows: of.len() })
+            .map(|rows| HitGroup { key: rows[0].key.clone(), rows: rows.len() })
             .collect();
         Ok((hits, groups))
-    }
-
-    /// The places of the best rows of the best groups, group by group, after `skipped` groups.
-    fn grouped(&self, top: usize, skipped: usize) -> Result<Vec<usize>> {
-        let (common, mut all) = (&self.forest.common, Groups::new());
-        for (at, row) in self.states[top].rows.iter().enumerate() {
-            all.add(GroupKey::of(row.key.as_ref())?, at);
-        }
-        all.trim(common.group_by.as_ref().map_or(1, |groups| groups.size), Ord::cmp);
-        all.close(common.k + common.offset, Ord::cmp);
-        Ok(all.answer(skipped).0)
-    }
-
-    /// Drops the rows that are among the best groups of their part, and not of all parts. They would
-    /// count in the ranks of the others.
-    fn trim_groups(&mut self, at: usize) -> Result<()> {
-        let is_grouped = self.forest.stages[at].is_top && self.forest.grouping.is_some();
-        if is_grouped && self.states[at].due.is_none() {
-            let mut places = self.grouped(at, 0)?;
-            places.sort_unstable();
-            let rows = &mut self.states[at].rows;
-            *rows = places.into_iter().map(|place| rows[place].clone()).collect();
-        }
-        Ok(())
     }
 
     /// Begins a tree anew if some of its hits were not fetched, or leaves these out.

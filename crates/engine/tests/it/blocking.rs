@@ -1,11 +1,12 @@
 //! Requests that name their collection and wait for the answer.
 
 use std::sync::mpsc;
+use std::time::Duration;
 use vicinal_engine::{
     Aggregate, Aggregated, CollectionHandle, Count, Description, Done, Engine, Get, Page,
     RowFilter, Scroll, Search, SearchAnswer, Write, WriteOutcome,
 };
-use vicinal_types::{Cancel, Error, Ids, RequestId, Result, RowBatch};
+use vicinal_types::{Cancel, Clock as _, Error, Ids, RequestId, Result, RowBatch, SystemClock};
 
 pub(crate) trait Blocking {
     fn named(&self, db: &str, name: &str) -> Result<CollectionHandle>;
@@ -116,4 +117,17 @@ pub(crate) fn wait_for<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result
     let (sender, receiver) = mpsc::sync_channel(1);
     start(Box::new(move |answer| drop(sender.send(answer))));
     receiver.recv().unwrap_or_else(|_| Err(Error::internal("the read ended with a panic")))
+}
+
+#[track_caller]
+pub(crate) fn until(what: &str, mut is_so: impl FnMut() -> bool) {
+    let latest = SystemClock.now() + Duration::from_secs(600);
+    while !is_so() {
+        assert!(SystemClock.now() < latest, "waited in vain until {what}");
+        std::thread::park_timeout(Duration::from_millis(5));
+    }
+}
+
+pub(crate) fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> T {
+    wait_for(start).expect("no error")
 }

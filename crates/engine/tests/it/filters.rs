@@ -11,7 +11,8 @@ mod places;
 mod ranges;
 
 use crate::blocking::Blocking as _;
-use data::{DIM, NAME, Row, filter, found, kinds, row, search, spec, write};
+use crate::fixture::{self, search};
+use data::{DIM, NAME, Row, filter, found, kinds, row, spec, write};
 use std::collections::BTreeSet;
 use vicinal_engine::{Engine, Scroll, Search};
 use vicinal_storage::SimDisk;
@@ -121,7 +122,7 @@ fn walk(engine: &Engine, text: Option<&str>) -> BTreeSet<i64> {
         let filter = text.map(|text| filter(text, &[]));
         let scroll = Scroll { cursor, limit: 100, filter, ..Scroll::default() };
         let page = engine.scroll_where("", NAME, &scroll, &Cancel::never()).expect("a page");
-        for id in data::ids(&page.rows) {
+        for id in fixture::ids(&page.rows) {
             assert!(all.insert(id), "{id} came twice");
         }
         match page.next {

@@ -4,13 +4,17 @@ use crate::blocking::Blocking as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_engine::{Compaction, Engine, EngineOptions, Search, Write, WriteOutcome};
+use vicinal_engine::{
+    Compaction, Engine, EngineOptions, RowFilter, Search, SearchAnswer, SegmentIndexDescription,
+    Write, WriteOutcome,
+};
+use vicinal_filter::Expression;
 use vicinal_planner::MachineProfile;
 use vicinal_storage::{Disk, SimDisk};
 use vicinal_types::{
-    Cancel, Clock, CollectionSpec, Column, ColumnId, ColumnIndex, ColumnType, ElementType, IdType,
-    Ids, IndexKind, IndexSpec, Metric, Result, RowBatch, ScalarType, Schema, SystemClock,
-    VectorInput, VectorType,
+    Cancel, Clock, CollectionSpec, Column, ColumnId, ColumnIndex, ColumnType, ElementType,
+    ErrorKind, IdType, Ids, IndexKind, IndexSpec, Metric, Result, RowBatch, ScalarType, Schema,
+    SystemClock, VectorInput, VectorType,
 };
 
 pub(crate) const DIM: usize = 4;
@@ -187,10 +191,7 @@ pub(crate) fn forms(rows: &RowBatch) -> Vec<(i64, i64)> {
 pub(crate) fn nearest(engine: &Engine, id: i64, form: i64, k: usize) -> Vec<i64> {
     let search = Search::new(VectorInput::Floats(vector(id, form).to_vec()), k);
     let answer = engine.search_blocking("", NAME, search, Cancel::never()).expect("a search");
-    match &answer.results[0].rows.ids {
-        Ids::Int(ids) => ids.clone(),
-        Ids::Str(_) => panic!("integer ids"),
-    }
+    hit_ids(&answer, 0)
 }
 
 pub(crate) fn range(ids: std::ops::Range<i64>) -> Vec<i64> {
@@ -209,4 +210,50 @@ pub(crate) fn no_tiers() -> Arc<vicinal_tier::Tiers> {
         entropy: Vec::new(),
     };
     vicinal_tier::Tiers::new(Default::default(), around)
+}
+
+pub(crate) fn filter(text: &str) -> RowFilter {
+    RowFilter::new(Expression::parse(text).expect("a filter"))
+}
+
+pub(crate) fn search(engine: &Engine, search: Search) -> SearchAnswer {
+    engine.search_blocking("", NAME, search, Cancel::never()).expect("a search")
+}
+
+pub(crate) fn ids(rows: &RowBatch) -> Vec<i64> {
+    let Ids::Int(ids) = &rows.ids else { panic!("integer ids") };
+    ids.clone()
+}
+
+pub(crate) fn after_crash(disk: &SimDisk, engine: Engine) -> Engine {
+    disk.power_off();
+    engine.close();
+    drop(engine);
+    disk.restart();
+    open(disk).expect("it recovers")
+}
+
+/// The index of the first segment, once everything is indexed.
+pub(crate) fn index(engine: &Engine) -> SegmentIndexDescription {
+    let described = engine.describe("", NAME).expect("there");
+    assert!(described.fully_indexed);
+    described.segments[0].indexes[0].clone()
+}
+
+#[track_caller]
+pub(crate) fn refused<T>(outcome: Result<T>, expected: &str) {
+    let error = outcome.map(drop).expect_err(expected);
+    assert!(error.kind() == ErrorKind::Invalid && error.to_string().contains(expected), "{error}");
+}
+
+pub(crate) fn hit_ids(answer: &SearchAnswer, query: usize) -> Vec<i64> {
+    ids(&answer.results[query].rows)
+}
+
+pub(crate) fn one_column(dim: usize, metric: Metric, index: IndexSpec) -> CollectionSpec {
+    let kind = VectorType::new(dim.try_into().expect("few"), ElementType::F32, metric);
+    let columns = vec![Column::vector(ColumnId(1), "v", kind.expect("a right type"))];
+    let mut spec = CollectionSpec::new(NAME, Schema::new(IdType::Int64, columns).expect("right"));
+    spec.indexes.insert("v".into(), index);
+    spec
 }

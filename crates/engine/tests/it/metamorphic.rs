@@ -22,17 +22,15 @@ mod pages;
 mod relations;
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{self, NAME, flush, open, spec, vector};
+use crate::fixture::{self, NAME, filter, flush, open, spec, vector};
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::Int64Type;
 use proptest::prelude::*;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{
-    Aggregate, Aggregated, Engine, Figure, Function, GroupColumn, GroupOrder, RowFilter, Scroll,
-    Search, Write,
+    Aggregate, Aggregated, Engine, Figure, Function, GroupColumn, GroupOrder, Scroll, Search, Write,
 };
-use vicinal_filter::Expression;
 use vicinal_storage::SimDisk;
 use vicinal_types::{
     Cancel, Clock as _, ColumnId, Effort, Ids, IndexKind, IndexSpec, Metric, RowBatch, SystemClock,
@@ -108,10 +106,6 @@ struct Answers {
     /// For each query the hits of all rows, then of those that pass.
     hits: Vec<[Vec<Hit>; 2]>,
     groups: Aggregated,
-}
-
-fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 /// The ids and scores of the nearest, in the order of the answer.

@@ -36,7 +36,7 @@ impl Tenant {
     }
 
     pub(crate) fn value(&self) -> v1::Value {
-        value_of(self.key.clone())
+        self.key.clone().into()
     }
 
     /// Lets only the tenant's rows pass a filter, which is a text.
@@ -71,7 +71,7 @@ pub(crate) fn take_key(
         _ => unreachable!("a shard key holds strings or integers"),
     };
     let mut key = given;
-    for (row, own) in keys.into_iter().map(value_of).enumerate() {
+    for (row, own) in keys.into_iter().map(v1::Value::from).enumerate() {
         if *key.get_or_insert_with(|| own.clone()) != own {
             let reason = "it has another tenant, and an update is for one; send one for each";
             return Err(at(format!("rows[{row}]"), reason));
@@ -95,12 +95,4 @@ pub(crate) fn key_text(key: Option<v1::Value>) -> String {
         Some(Kind::StringValue(key)) => key,
         _ => unreachable!("a tenant has a string or an integer as its key"),
     }
-}
-
-fn value_of(key: TenantKey) -> v1::Value {
-    let kind = match key {
-        TenantKey::Int(key) => Kind::IntValue(key),
-        TenantKey::Str(key) => Kind::StringValue(key),
-    };
-    v1::Value { kind: Some(kind) }
 }

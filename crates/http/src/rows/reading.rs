@@ -8,7 +8,6 @@ use vicinal_api::v1;
 use vicinal_api::v1::array_values::Items;
 use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::vectors::Data;
-use vicinal_service::element_out;
 use vicinal_types::{
     Column, ColumnType, Error, IdType, Result, ScalarType, ScalarValue, Schema, VectorType, limits,
 };
@@ -245,9 +244,10 @@ impl<'a> Builder<'a> {
         }
         let vectors = |data, element| Values::Vectors(v1::Vectors { data: Some(data), element });
         let values = match self.cells {
-            Cells::Dense(kind, bytes) => {
-                vectors(Data::Packed(bytes.into()), element_out(sent_element(kind)).into())
-            }
+            Cells::Dense(kind, bytes) => vectors(
+                Data::Packed(bytes.into()),
+                v1::ElementType::from(sent_element(kind)).into(),
+            ),
             Cells::Sparse(all) => vectors(Data::Sparse(all), 0),
             Cells::Multi(kind, counts, bytes) => {
                 Values::Vectors(lists_message(kind, counts, bytes))

@@ -8,7 +8,6 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use vicinal_api::v1;
 use vicinal_api::v1::vectors::Data;
-use vicinal_service::element_out;
 use vicinal_types::{ElementType, Schema, VectorType, limits};
 
 const BASE64: GeneralPurpose = GeneralPurpose::new(
@@ -61,7 +60,7 @@ pub(crate) fn query_vectors(
     for (number, vector) in given.iter().enumerate() {
         bytes.extend(dense(vector, kind).map_err(|reason| at(place(number), reason))?);
     }
-    let element = element_out(sent_element(kind)).into();
+    let element = v1::ElementType::from(sent_element(kind)).into();
     Ok(v1::Vectors { data: Some(Data::Packed(bytes.into())), element })
 }
 
@@ -166,7 +165,10 @@ pub(super) fn list(value: &RawValue, kind: VectorType, bytes: &mut Vec<u8>) -> R
 
 pub(super) fn lists_message(kind: VectorType, counts: Vec<u32>, bytes: Vec<u8>) -> v1::Vectors {
     let lists = v1::MultiVectors { counts, packed: bytes.into(), floats: Vec::new() };
-    v1::Vectors { data: Some(Data::Multi(lists)), element: element_out(sent_element(kind)).into() }
+    v1::Vectors {
+        data: Some(Data::Multi(lists)),
+        element: v1::ElementType::from(sent_element(kind)).into(),
+    }
 }
 
 fn is_sparse(value: &RawValue) -> bool {

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use std::sync::Arc;
 use vicinal_api::v1;
 use vicinal_gate::Call;
-use vicinal_service::{Boxed, Declared};
+use vicinal_service::{Boxed, Declared, Name};
 use vicinal_types::{Error, Result, Schema};
 
 /// What the path and the query say.
@@ -81,7 +81,7 @@ impl Asked {
         &self,
         read: impl Fn(&Schema) -> Result<T>,
     ) -> Result<(Declared, T)> {
-        let names = (self.target.database.as_str(), self.target.collection.as_str());
+        let names = Name::new(&self.target.database, &self.target.collection);
         let read = |schema: &Schema| aside(self.bytes, || read(schema));
         self.handlers.service.read_by_schema(&self.call, names, read).await
     }

@@ -1,7 +1,7 @@
 //! The paths that declare, describe, list and drop collections.
 
 use super::options::Writing;
-use super::{Asked, Declaration};
+use super::{Asked, Declaration, declaration};
 use crate::messages::{Plain, plain_schema, plain_schemas};
 use crate::reply::Reply;
 use crate::rows::{Types, types_of};
@@ -49,7 +49,7 @@ pub(super) async fn create(
     writing: Writing,
 ) -> Result<Reply> {
     let ((database, spec), options) =
-        (declaration.message(&asked.target)?, asked.options(&writing));
+        (declaration::message(declaration, &asked.target)?, asked.options(&writing));
     let request = v1::CreateCollectionRequest { database, spec: Some(spec), options };
     let created: v1::CreateCollectionResponse = asked.send(request).await?;
     Ok(Reply::of(&Plain::of("CreateCollectionResponse", &created)))
@@ -60,7 +60,7 @@ pub(super) async fn apply(
     declaration: Declaration,
     writing: Writing,
 ) -> Result<Reply> {
-    let (database, spec) = declaration.message(&asked.target)?;
+    let (database, spec) = declaration::message(declaration, &asked.target)?;
     let request = v1::ApplyCollectionRequest {
         database,
         spec: Some(spec),

@@ -1,7 +1,7 @@
 //! The keys that several paths share, in requests and in answers.
 
 use crate::json::{AnyCase, Raw, at, entries, shown};
-use crate::rows::{Encoding, Id, Integer, Parameter, integer, parameters_of};
+use crate::rows::{Encoding, Id, Integer, Parameters, integer, parameters_of};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use schemars::JsonSchema;
@@ -9,9 +9,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_api::v1;
+use vicinal_forms::parameter_names;
 use vicinal_types::{Error, Result, limits};
-
-pub(super) type Parameters = Option<BTreeMap<String, Parameter>>;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -168,11 +167,6 @@ impl Extent {
     pub(super) fn new(missing_rows: Vec<String>, read_at: &[v1::Position]) -> Self {
         Self { missing_rows, read_at: positions(read_at) }
     }
-}
-
-/// The `{names}` in a filter or a formula.
-pub(super) fn parameter_names(text: &str) -> impl Iterator<Item = &str> {
-    text.split('{').filter_map(|rest| Some(rest.split_once('}')?.0.trim()))
 }
 
 pub(super) fn filter_of(

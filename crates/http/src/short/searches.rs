@@ -3,17 +3,19 @@
 use super::Asked;
 use super::hits::{Showing, found, found_batch};
 use super::options::{Encoded, Filtered, Reading, cursor_of};
-use super::stages::{Diverse, Diversity, Fusion, Likeness, Stage, Trees, effort_of, look_up};
+use super::stages::{Stage, Trees, look_up};
 use crate::json::{AnyCase, Raw, at, items, read};
 use crate::messages::{Plain, plain_schemas};
 use crate::reply::Reply;
-use crate::rows::{Examples, Id, Tenant, Vector, query_vectors, single_id};
+use crate::rows::{Examples, Id, Tenant, Vector, parameters_of, query_vectors, single_id};
+use prost::Message as _;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use vicinal_api::v1::{self, query::Kind};
+use vicinal_forms::{Diverse, Fusion, Likeness, Ranking, condition, effort_of};
 use vicinal_service::Declared;
-use vicinal_types::{Error, Result, Schema, limits};
+use vicinal_types::{Column, Error, Result, Schema, limits};
 
 const K: u32 = 10;
 
@@ -104,9 +106,9 @@ pub(super) struct Options {
     /// A number to rank the rows found by, highest first. It may read `score`, columns and
     /// `parameters`; after a fusion also `text_score` and `vector_score`.
     formula: Option<String>,
-    /// The `parameters` of the body, if there is a formula.
+    /// That formula with its parameters.
     #[serde(skip)]
-    formula_parameters: Option<Raw>,
+    expression: Option<v1::Filter>,
     /// Prefer hits that differ from those before them.
     diverse: Diverse,
     /// The score at which hits end.
@@ -173,33 +175,21 @@ impl Options {
 
     /// The bytes that each tree of a batch repeats.
     fn repeated_bytes(&self) -> usize {
-        let diverse = self.diverse.0.as_ref().and_then(|how| how.column.as_deref());
-        let parameters = self.formula_parameters.as_deref().map(RawValue::get);
-        let own = [&self.formula, &self.vector_column, &self.text_index].map(Option::as_deref);
-        own.into_iter().chain([diverse, parameters]).flatten().map(str::len).sum()
+        let names = [&self.vector_column, &self.text_index].into_iter().flatten().map(String::len);
+        let diverse = self.diverse.0.iter().map(|how| how.column.len());
+        names.chain(diverse).chain(self.expression.iter().map(v1::Filter::encoded_len)).sum()
     }
 
-    /// The tree that the keys of a body stand for. `near` may rank by nothing.
-    fn tree(&self, near: Stage, text: Option<String>) -> Stage {
-        let mut tree = self.ranking(Stage { column: self.vector_column.clone(), ..near }, text);
-        if self.formula.is_some() {
-            let (formula, parameters) = (self.formula.clone(), self.formula_parameters.clone());
-            tree = Stage { formula, parameters, inputs: vec![tree], ..Stage::default() };
-        }
-        if let Some(how) = self.diverse.0.clone() {
-            let how = Diversity { searched: self.vector_column.clone(), ..how };
-            tree = Stage { diverse: Diverse(Some(how)), inputs: vec![tree], ..Stage::default() };
-        }
-        Stage { depth: self.depth, ..tree }
-    }
-
-    fn ranking(&self, mut near: Stage, text: Option<String>) -> Stage {
-        if text.is_none() {
-            return near;
-        }
+    /// The tree that the keys of a body stand for.
+    fn tree(
+        &self,
+        near: Option<&Stage>,
+        text: Option<String>,
+        trees: &mut Trees<'_>,
+    ) -> Result<v1::Query> {
         let Self { min_words, all_words, syntax, typos, prefix, text_weight: weight, .. } = *self;
         let index = self.text_index.clone();
-        let mut words = Stage {
+        let words = Stage {
             text,
             index,
             min_words,
@@ -210,14 +200,23 @@ impl Options {
             weight,
             ..Stage::default()
         };
-        if !near.is_near() {
-            return words;
+        // Rows differ in the searched column, if that has one dense vector a row.
+        let is_dense =
+            |name: &String| !trees.schema.column(name).is_some_and(Column::has_listed_vectors);
+        let mut diverse = self.diverse.0.clone();
+        if let Some(how) = diverse.as_mut().filter(|how| how.column.is_empty()) {
+            how.column = self.vector_column.clone().filter(is_dense).unwrap_or_default();
         }
-        if self.formula.is_some() {
-            (near.name, words.name) = ("vector_score".to_owned(), "text_score".to_owned());
-        }
-        let fuse = Some(self.fuse.unwrap_or_default());
-        Stage { fuse, inputs: vec![near, words], ..Stage::default() }
+        let ranking = Ranking {
+            vector: near.map(|near| trees.query(near, "")).transpose()?,
+            sparse: None,
+            text: words.text.is_some().then(|| trees.query(&words, "")).transpose()?,
+            fuse: self.fuse.unwrap_or_default().0,
+            formula: self.expression.clone(),
+            diverse,
+            depth: self.depth,
+        };
+        Ok(ranking.tree())
     }
 
     /// A search that lacks only what it searches for.
@@ -228,7 +227,8 @@ impl Options {
         reading: &Reading,
     ) -> Result<v1::SearchRequest> {
         if let Some(formula) = &self.formula {
-            self.formula_parameters = filtered.share_with(formula)?;
+            let parameters = parameters_of(filtered.share_with(formula)?.as_deref())?;
+            self.expression = Some(condition(formula, &parameters));
         }
         let (database, collection) = asked.names();
         let effort_kind = effort_of(self.effort, self.min_recall, self.exact)?;
@@ -255,7 +255,8 @@ impl Options {
 /// Makes the messages of trees, and adds the columns that highlights refer to.
 async fn trees_of(
     asked: &Asked,
-    (request, key): (&mut v1::SearchRequest, Option<&RawValue>),
+    request: &mut v1::SearchRequest,
+    key: Option<&RawValue>,
     make: impl Fn(&mut Trees<'_>) -> Result<Vec<v1::Query>>,
 ) -> Result<(Declared, Vec<v1::Query>)> {
     let read = |schema: &Schema| {
@@ -264,7 +265,7 @@ async fn trees_of(
     };
     let (schema, (mut queries, lookups, mut texts)) = asked.read(read).await?;
     let key = asked.tenant(key).await?.as_ref().map(Tenant::value);
-    look_up(asked, lookups, (key, request.options.as_ref()), &mut queries).await?;
+    look_up(asked, lookups, key, request.options.as_ref(), &mut queries).await?;
     if request.highlight && !request.columns.iter().any(|name| name.starts_with('*')) {
         texts.retain(|name| !request.columns.contains(name));
         request.columns.extend(texts);
@@ -288,11 +289,12 @@ async fn single(
         unlike,
         method: like_method,
         skip_missing,
+        column: options.vector_column.clone(),
         ..Stage::default()
     };
     let kinds =
         [near.vector.is_some(), near.id.is_some(), near.about.is_some(), near.has_examples()];
-    let (has_vector, has_text) = (near.is_near(), text.is_some());
+    let (has_vector, has_text) = (kinds.contains(&true), text.is_some());
     if query.is_some() == (has_vector || has_text) || kinds.iter().filter(|is| **is).count() > 1 {
         return Err(Error::invalid(
             "search for `vector`, `id`, `about`, `like` or `text`, for `text` with one of the others, or for `query` alone",
@@ -302,12 +304,11 @@ async fn single(
         return Err(Error::invalid("`like_method` and `skip_missing` need `like` or `unlike`"));
     }
     options.check(has_vector, has_text)?;
-    let place = if query.is_some() { "query" } else { "" };
-    let tree = query.unwrap_or_else(|| options.tree(near, text));
-    let (schema, mut queries) = trees_of(asked, (&mut request, options.key.as_deref()), |trees| {
-        Ok(vec![trees.query(&tree, place)?])
-    })
-    .await?;
+    let tree = |trees: &mut Trees<'_>| match &query {
+        Some(tree) => Ok(vec![trees.query(tree, "query")?]),
+        None => Ok(vec![options.tree(has_vector.then_some(&near), text.clone(), trees)?]),
+    };
+    let (schema, mut queries) = trees_of(asked, &mut request, options.key.as_deref(), tree).await?;
     match queries.pop() {
         Some(v1::Query { kind: Some(Kind::Nearest(nearest)), .. })
             if has_vector && nearest.text.is_none() =>
@@ -384,14 +385,14 @@ pub(super) async fn search_batch(
             (schema, Some(vectors), Vec::new())
         }
         _ => {
-            let (schema, queries) = trees_of(&asked, (&mut one, options.key.as_deref()), |of| {
-                batch.trees((&options, asked.bytes_max), of)
-            })
-            .await?;
+            let make = |trees: &mut Trees<'_>| batch.trees(&options, asked.bytes_max, trees);
+            let (schema, queries) =
+                trees_of(&asked, &mut one, options.key.as_deref(), make).await?;
             (schema, None, queries)
         }
     };
-    let answer = asked.send(batched(one, vectors, queries)).await?;
+    let answer =
+        asked.send(v1::SearchBatchRequest { vectors, queries, ..one.into_batch() }).await?;
     let showing = Showing { schema: &schema, group_by: &options.group_by, encoding: encoded.get() };
     Ok(found_batch(showing, answer))
 }
@@ -399,7 +400,8 @@ pub(super) async fn search_batch(
 impl Batch {
     fn trees(
         &self,
-        (options, bytes_max): (&Options, usize),
+        options: &Options,
+        bytes_max: usize,
         trees: &mut Trees<'_>,
     ) -> Result<Vec<v1::Query>> {
         if let Some(queries) = &self.queries {
@@ -429,9 +431,11 @@ impl Batch {
                 given.map_err(|reason| at(format!("{key}[{number}]"), reason))
             };
             let vector = vectors.get(number).map(|vector| (*vector).to_owned());
-            let near = Stage { vector, about: text("abouts", &abouts)?, ..Stage::default() };
-            let tree = options.tree(near, text("texts", &texts)?);
-            trees.query(&tree, "").map_err(|error| at(format!("search {number}"), error.message()))
+            let (about, column) = (text("abouts", &abouts)?, options.vector_column.clone());
+            let near = Stage { vector, about, column, ..Stage::default() };
+            let tree =
+                options.tree((near_count > 0).then_some(&near), text("texts", &texts)?, trees);
+            tree.map_err(|error| at(format!("search {number}"), error.message()))
         };
         (0..count).map(tree).collect()
     }
@@ -440,32 +444,6 @@ impl Batch {
 fn listed<'a>(key: &str, list: &'a RawValue) -> Result<Vec<&'a RawValue>> {
     let all = items(list, limits::QUERIES_MAX).map_err(|reason| at(key, reason))?;
     if all.is_empty() { Err(at(key, "there are none")) } else { Ok(all) }
-}
-
-fn batched(
-    one: v1::SearchRequest,
-    vectors: Option<v1::Vectors>,
-    queries: Vec<v1::Query>,
-) -> v1::SearchBatchRequest {
-    v1::SearchBatchRequest {
-        database: one.database,
-        collection: one.collection,
-        vector_column: one.vector_column,
-        vectors,
-        k: one.k,
-        columns: one.columns,
-        params: one.params,
-        options: one.options,
-        filter: one.filter,
-        radius: one.radius,
-        inner_radius: one.inner_radius,
-        offset: one.offset,
-        group_by: one.group_by,
-        group_size: one.group_size,
-        queries,
-        highlight: one.highlight,
-        ..Default::default()
-    }
 }
 
 pub(super) async fn analyze(asked: Asked, Analyze { text, index }: Analyze) -> Result<Reply> {

@@ -1,10 +1,10 @@
 //! The verbs that change rows.
 
 use super::Asked;
-use super::options::{Filtered, Keyed, Parameters, Position, Writing, filter_of, positions};
+use super::options::{Filtered, Keyed, Position, Writing, filter_of, positions};
 use crate::json::Raw;
 use crate::reply::Reply;
-use crate::rows::{AnyRow, Gaps, Id, Tenant, columns_of, ids_of, row_batch, take_key};
+use crate::rows::{AnyRow, Gaps, Id, Parameters, Tenant, columns_of, ids_of, row_batch, take_key};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vicinal_api::v1;

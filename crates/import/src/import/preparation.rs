@@ -144,7 +144,7 @@ fn declared(
     }
     file.collection = name.to_owned();
     choices.shard_key.iter().for_each(|key| file.make_shard_key(key));
-    file.spec().map(Some)
+    Ok(Some(file.spec()))
 }
 
 /// Reads the files once, to learn their columns.

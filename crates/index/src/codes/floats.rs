@@ -9,6 +9,20 @@ use vicinal_types::{ElementType, Metric};
 /// Halves converted at once.
 const HALVES: usize = 64;
 
+/// The mean of a sample of so many rows. All zeros if there are none.
+pub(crate) fn mean(vectors: &Vectors, rows: u32) -> Vec<f32> {
+    let kind = vectors.vector_type();
+    let (mut sums, mut values) = (vec![0.0_f64; kind.dim()], vec![0.0; kind.dim()]);
+    let mut count = 0.0;
+    for row in sample(vectors, rows) {
+        decode(kind.element(), vectors.row(row), &mut values);
+        sums.iter_mut().zip(&values).for_each(|(sum, value)| *sum += f64::from(*value));
+        count += 1.0;
+    }
+    #[expect(clippy::cast_possible_truncation, reason = "a mean of floats is one")]
+    sums.into_iter().map(|sum| (sum / f64::max(count, 1.0)) as f32).collect()
+}
+
 /// Writes a stored vector's elements to `out`; a binary one has none.
 pub(crate) fn decode(element: ElementType, stored: &[u8], out: &mut [f32]) {
     match element {

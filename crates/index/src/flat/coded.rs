@@ -130,8 +130,10 @@ impl FlatCoded {
         check(vectors)?;
         let kind = vectors.vector_type();
         let center = match codes {
-            FlatCodes::Sq8 => vec![0.0; kind.dim()],
-            FlatCodes::Rabitq => mean(vectors),
+            FlatCodes::Rabitq if kind.metric() != Metric::InnerProduct => {
+                floats::mean(vectors, CENTER_ROWS)
+            }
+            FlatCodes::Rabitq | FlatCodes::Sq8 => vec![0.0; kind.dim()],
         };
         let mut codec = codec(codes, kind, || ScalarRange::measure(vectors));
         let (blocks, norm_max) = encode(&codec, vectors, &center, pool, progress, cancel)?;
@@ -295,22 +297,6 @@ fn codec(codes: FlatCodes, kind: VectorType, range: impl FnOnce() -> ScalarRange
         FlatCodes::Sq8 => Codec::Scalar(Scalar::new(kind, range())),
         FlatCodes::Rabitq => Codec::Rabitq(Rabitq::new(kind.dim(), 1, SEED)),
     }
-}
-
-/// The mean of a sample of rows. All zeros if there are no rows or the metric is inner product.
-fn mean(vectors: &Vectors) -> Vec<f32> {
-    let kind = vectors.vector_type();
-    let (mut sums, mut values) = (vec![0.0f64; kind.dim()], vec![0.0; kind.dim()]);
-    let mut count = 0u32;
-    if kind.metric() != Metric::InnerProduct {
-        for row in floats::sample(vectors, CENTER_ROWS) {
-            floats::decode(kind.element(), vectors.row(row), &mut values);
-            sums.iter_mut().zip(&values).for_each(|(sum, value)| *sum += f64::from(*value));
-            count += 1;
-        }
-    }
-    #[expect(clippy::cast_possible_truncation, reason = "a mean of such floats")]
-    sums.into_iter().map(|sum| (sum / f64::from(count.max(1))) as f32).collect()
 }
 
 /// The blocks of all rows, and the length of the longest decoded one.

@@ -48,6 +48,7 @@ mod visits;
 mod walk;
 
 use crate::duplicates::Duplicates;
+use crate::error::check_parameter;
 use crate::hot::Hot;
 use crate::ivf::Ivf;
 use crate::neighbors::Ranked;
@@ -66,7 +67,7 @@ use mask::Passing;
 use origin::Origin;
 use stored::Own;
 use vicinal_distance::{PackedBits, kernels};
-use vicinal_types::{Cancel, ElementType, GraphParams, Stopped};
+use vicinal_types::{Cancel, ElementType, GraphParams, Stopped, limits};
 use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk};
 
 pub(crate) use build::Hints;
@@ -514,13 +515,8 @@ fn effort(search: &Search<'_>, k: usize) -> usize {
 }
 
 fn check(params: GraphParams) -> Result<(), IndexError> {
-    let bounds = [("m", params.m, 2, 256), ("ef_construction", params.ef_construction, 4, 4_096)];
-    for (name, value, min, max) in bounds {
-        if !(min..=max).contains(&value) {
-            return Err(IndexError::Parameter { name, value, min, max });
-        }
-    }
-    Ok(())
+    check_parameter("m", params.m, 2, limits::GRAPH_M_MAX)?;
+    check_parameter("ef_construction", params.ef_construction, 4, limits::EF_CONSTRUCTION_MAX)
 }
 
 #[cfg(test)]

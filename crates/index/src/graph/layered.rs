@@ -26,6 +26,7 @@ mod walk;
 use super::codes::{self, Codes, QueryScratch};
 use super::rows::Rows;
 use crate::duplicates::Duplicates;
+use crate::error::check_parameter;
 use crate::neighbors::Ranked;
 use crate::words::Words;
 use crate::{IndexError, Progress, Section, TopK, Vectors};
@@ -65,15 +66,8 @@ pub(crate) struct HnswScratch {
 
 /// Refuses parameters out of their bounds, and codes that the vectors cannot have.
 fn check(params: HnswParams, vector: VectorType) -> Result<(), IndexError> {
-    let bounds = [
-        ("m", params.m, 2, limits::GRAPH_M_MAX),
-        ("ef_construction", params.ef_construction, 4, limits::EF_CONSTRUCTION_MAX),
-    ];
-    for (name, value, min, max) in bounds {
-        if !(min..=max).contains(&value) {
-            return Err(IndexError::Parameter { name, value, min, max });
-        }
-    }
+    check_parameter("m", params.m, 2, limits::GRAPH_M_MAX)?;
+    check_parameter("ef_construction", params.ef_construction, 4, limits::EF_CONSTRUCTION_MAX)?;
     codes::check(params.codes, vector.element())
 }
 

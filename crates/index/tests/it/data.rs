@@ -207,3 +207,23 @@ pub(crate) fn mean_recall(
     });
     each.sum::<f64>() / f64::from(queries.len())
 }
+
+/// Stored rows, and queries of the same clusters.
+pub(crate) fn data(vector: VectorType, rows: usize, queries: usize) -> (Vectors, Vectors) {
+    let dim = vector.dim();
+    let all = clustered(rows + queries, dim, 50, 1);
+    let (base, queries) = all.split_at(rows * dim);
+    (store(vector, base), store(vector, queries))
+}
+
+/// The first rows only.
+pub(crate) fn first(vectors: &Vectors, rows: u32) -> Vectors {
+    let bytes = rows as usize * vectors.vector_type().row_bytes();
+    Vectors::new(vectors.vector_type(), vectors.bytes().slice(..bytes)).expect("whole rows")
+}
+
+pub(crate) fn mask(rows: u32, passes: impl FnMut(&u32) -> bool) -> Bitmap {
+    let mut mask = Bitmap::new(rows as usize);
+    (0..rows).filter(passes).for_each(|row| _ = mask.insert(row));
+    mask
+}

@@ -1,6 +1,6 @@
 //! Inserting into a graph while it is searched.
 
-use crate::data::{Random, clustered, exact, l2, pool, recall, store};
+use crate::data::{Random, clustered, exact, first, l2, mask, pool, recall, store};
 use proptest::prelude::*;
 use std::sync::atomic::{AtomicU32, Ordering};
 use vicinal_index::{Found, GrowingHnsw, HnswParams, IndexError, Scratch, Search, Vectors};
@@ -29,12 +29,6 @@ fn search(
     let never = Cancel::never();
     let found = graph.search(|row| vectors.row(row), visible, query, search, &mut scratch, &never);
     found.expect("not stopped")
-}
-
-/// The first rows only.
-fn first(vectors: &Vectors, rows: u32) -> Vectors {
-    let bytes = rows as usize * vectors.vector_type().row_bytes();
-    Vectors::new(vectors.vector_type(), vectors.bytes().slice(..bytes)).expect("whole rows")
 }
 
 fn mean_recall(
@@ -97,9 +91,8 @@ fn masks_may_range_over_more_rows_and_give_as_many_as_there_are() {
     let (vectors, queries) = (store(l2(16), base), store(l2(16), queries));
     let graph = grown(&vectors, 8);
     for permille in [0, 1, 20, 200, 600, 990] {
-        let mut mask = Bitmap::new(8_192);
         let mut random = Random(permille);
-        (0..8_192).filter(|_| random.below(1_000) < permille).for_each(|row| _ = mask.insert(row));
+        let mask = mask(8_192, |_| random.below(1_000) < permille);
         for visible in [4_000, 3_333] {
             let found = mean_recall(&graph, &vectors, visible, &queries, Some(&mask));
             assert!(found >= 0.93, "{permille} of 1,000, {visible} rows: {found}");
@@ -109,11 +102,18 @@ fn masks_may_range_over_more_rows_and_give_as_many_as_there_are() {
 
 #[test]
 fn copies_are_chained_and_hide_nothing() {
+    check_copies(|vectors| grown(vectors, 8), search);
+}
+
+pub(crate) fn check_copies<G>(
+    grown: fn(&Vectors) -> G,
+    search: fn(&G, &Vectors, u32, &[u8], &Search<'_>) -> Found,
+) {
     let mut values = clustered(4_000, 16, 10, 3);
     let copy = values[3 * 16..4 * 16].to_vec();
     (3..4_000).step_by(4).for_each(|row| values[row * 16..][..16].copy_from_slice(&copy));
     let vectors = store(l2(16), &values);
-    let graph = grown(&vectors, 8);
+    let graph = grown(&vectors);
     let asked = Search::new(10, 32);
     let found = search(&graph, &vectors, 4_000, vectors.row(3), &asked);
     assert_eq!(found.neighbors, exact(&vectors, vectors.row(3), 10, None), "the lowest ten");

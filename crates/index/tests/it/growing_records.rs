@@ -1,6 +1,7 @@
 //! Inserting into a graph of records while it is searched.
 
-use crate::data::{Random, clustered, exact, l2, pool, recall, store};
+use crate::data::{Random, clustered, exact, first, l2, mask, pool, recall, store};
+use crate::growing::check_copies;
 use proptest::prelude::*;
 use vicinal_index::{Found, GrowingRecords, IndexError, Scratch, Search, Vectors};
 use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Metric, Stopped, VectorType};
@@ -37,12 +38,6 @@ fn search(
     let never = Cancel::never();
     let found = graph.search(|row| vectors.row(row), visible, query, search, &mut scratch, &never);
     found.expect("not stopped")
-}
-
-/// The first rows only.
-fn first(vectors: &Vectors, rows: u32) -> Vectors {
-    let bytes = rows as usize * vectors.vector_type().row_bytes();
-    Vectors::new(vectors.vector_type(), vectors.bytes().slice(..bytes)).expect("whole rows")
 }
 
 fn mean_recall(
@@ -123,9 +118,8 @@ fn masks_may_range_over_more_rows_and_give_as_many_as_there_are() {
     let (vectors, queries) = data(4_000, 16, ElementType::F32, Metric::L2);
     let graph = grown(&vectors);
     for permille in [0, 1, 20, 200, 600, 990] {
-        let mut mask = Bitmap::new(8_192);
         let mut random = Random(permille);
-        (0..8_192).filter(|_| random.below(1_000) < permille).for_each(|row| _ = mask.insert(row));
+        let mask = mask(8_192, |_| random.below(1_000) < permille);
         for visible in [4_000, 3_333] {
             let found = mean_recall(&graph, &vectors, visible, &queries, (64, Some(&mask)));
             assert!(found >= 0.93, "{permille} of 1,000, {visible} rows: {found}");
@@ -151,21 +145,7 @@ fn what_is_near_is_found_where_all_that_is_nearer_was_deleted() {
 
 #[test]
 fn copies_are_chained_and_hide_nothing() {
-    let mut values = clustered(4_000, 16, 10, 3);
-    let copy = values[3 * 16..4 * 16].to_vec();
-    (3..4_000).step_by(4).for_each(|row| values[row * 16..][..16].copy_from_slice(&copy));
-    let vectors = store(l2(16), &values);
-    let graph = grown(&vectors);
-    let asked = Search::new(10, 32);
-    let found = search(&graph, &vectors, 4_000, vectors.row(3), &asked);
-    assert_eq!(found.neighbors, exact(&vectors, vectors.row(3), 10, None), "the lowest ten");
-    let mut mask = Bitmap::full(4_000);
-    (3..2_000).step_by(4).for_each(|row| _ = mask.remove(row));
-    let asked = Search { allowed: Some(&mask), ..asked };
-    let found = search(&graph, &vectors, 4_000, vectors.row(3), &asked);
-    assert_eq!(found.neighbors, exact(&vectors, vectors.row(3), 10, Some(&mask)));
-    let near = search(&graph, &vectors, 4_000, vectors.row(0), &Search::new(1, 16));
-    assert_eq!(near.neighbors[0].row, 0);
+    check_copies(grown, search);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! HNSW over codes: what is found, how it is stored, what is refused.
 
 use crate::data::{
-    Random, changed, clustered, exact, l2, mean_recall, open, pool, recall, search, store,
+    Random, changed, clustered, data, exact, l2, mean_recall, open, pool, recall, search, store,
 };
 use proptest::prelude::*;
 use std::sync::LazyLock;
@@ -24,13 +24,6 @@ fn try_build(
 
 fn build(vectors: &Vectors, codes: HnswCodes) -> Index {
     try_build(vectors, codes, 12, 2).expect("right parameters")
-}
-
-fn data(vector: VectorType, rows: usize, queries: usize) -> (Vectors, Vectors) {
-    let dim = vector.dim();
-    let all = clustered(rows + queries, dim, 50, 1);
-    let (base, queries) = all.split_at(rows * dim);
-    (store(vector, base), store(vector, queries))
 }
 
 #[test]

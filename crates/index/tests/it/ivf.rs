@@ -1,7 +1,9 @@
 //! IVF and FLAT over codes: what is found, under masks and bounds, and what is
 //! refused.
 
-use crate::data::{Random, clustered, exact, l2, mean_recall, pool, recall_curve, search, store};
+use crate::data::{
+    Random, clustered, data, exact, l2, mask, mean_recall, pool, recall_curve, search, store,
+};
 use proptest::prelude::*;
 use vicinal_index::{
     Index, IndexError, IndexParams, Progress, Scratch, Search, SearchError, Vectors,
@@ -34,13 +36,6 @@ pub(crate) fn build(params: IndexParams, vectors: &Vectors, threads: usize) -> I
     assert_eq!((progress.done(), progress.total()), (vectors.len().into(), vectors.len().into()));
     assert_eq!(index.params(), params);
     index
-}
-
-fn data(vector: VectorType, rows: usize, queries: usize) -> (Vectors, Vectors) {
-    let dim = vector.dim();
-    let all = clustered(rows + queries, dim, 50, 1);
-    let (base, queries) = all.split_at(rows * dim);
-    (store(vector, base), store(vector, queries))
 }
 
 #[test]
@@ -100,12 +95,6 @@ fn flat_codes_rule_most_rows_out() {
             assert!(found.work.distances < most, "{codes}: {:?}", found.work);
         }
     }
-}
-
-fn mask(rows: u32, passes: impl FnMut(&u32) -> bool) -> Bitmap {
-    let mut mask = Bitmap::new(rows as usize);
-    (0..rows).filter(passes).for_each(|row| _ = mask.insert(row));
-    mask
 }
 
 #[test]

@@ -22,14 +22,13 @@ static STORED: LazyLock<Vec<(IndexParams, Vec<Section>)>> = LazyLock::new(|| {
 });
 
 /// The sections with one of them changed.
-fn changed(sections: &[Section], kind: u32, change: impl FnOnce(&mut Vec<u8>)) -> Vec<Section> {
-    let mut sections = sections.to_vec();
-    let section =
-        sections.iter_mut().find(|section| section.0 == kind).expect("all kinds are there");
-    let mut bytes = section.2.to_vec();
-    change(&mut bytes);
-    section.2 = Bytes::from(bytes);
-    sections
+pub(crate) fn changed(
+    sections: &[Section],
+    kind: u32,
+    change: impl FnOnce(&mut Vec<u8>),
+) -> Vec<Section> {
+    let at = sections.iter().position(|section| section.0 == kind).expect("all kinds are there");
+    crate::data::changed(sections, at, change)
 }
 
 #[test]

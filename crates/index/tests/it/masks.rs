@@ -1,6 +1,6 @@
 //! Searches restricted to some of the rows.
 
-use crate::data::{Random, build, clustered, l2, mean_recall, pool, search, store};
+use crate::data::{Random, build, clustered, l2, mask, mean_recall, pool, search, store};
 use vicinal_index::{Index, IndexParams, Progress, Scratch, Search, Vectors};
 use vicinal_types::{
     Bitmap, Cancel, ElementType, GraphParams, HnswCodes, HnswParams, Metric, VectorType,
@@ -26,12 +26,6 @@ fn fixtures() -> [Fixture; 2] {
     let coded = Index::build(&coded, &vectors, &pool(2), &progress, &cancel).expect("a graph");
     let of = |index| Fixture { index, vectors: vectors.clone(), queries: queries.clone() };
     [of(build(&vectors, 12, 64, 2)), of(coded)]
-}
-
-fn mask(passes: impl FnMut(&u32) -> bool) -> Bitmap {
-    let mut mask = Bitmap::new(ROWS as usize);
-    (0..ROWS).filter(passes).for_each(|row| _ = mask.insert(row));
-    mask
 }
 
 fn check(fixtures: &[Fixture; 2], mask: &Bitmap, what: &str) {
@@ -60,10 +54,10 @@ fn check_one(fixture: &Fixture, mask: &Bitmap, what: &str) {
 fn random_masks_of_every_selectivity() {
     let fixtures = fixtures();
     check(&fixtures, &Bitmap::new(ROWS as usize), "nothing");
-    check(&fixtures, &mask(|&row| row == 4_321), "one row");
+    check(&fixtures, &mask(ROWS, |&row| row == 4_321), "one row");
     for permille in [1, 3, 10, 30, 100, 250, 500, 750, 900, 990, 999] {
         let mut random = Random(permille);
-        check(&fixtures, &mask(|_| random.below(1_000) < permille), "random");
+        check(&fixtures, &mask(ROWS, |_| random.below(1_000) < permille), "random");
     }
     check(&fixtures, &Bitmap::full(ROWS as usize), "everything");
 }
@@ -72,16 +66,16 @@ fn random_masks_of_every_selectivity() {
 fn masks_that_go_with_the_clusters() {
     let fixtures = fixtures();
     for cluster in [0, 7] {
-        check(&fixtures, &mask(|&row| row % CLUSTERS == cluster), "one cluster");
-        check(&fixtures, &mask(|&row| row % CLUSTERS != cluster), "all but one cluster");
+        check(&fixtures, &mask(ROWS, |&row| row % CLUSTERS == cluster), "one cluster");
+        check(&fixtures, &mask(ROWS, |&row| row % CLUSTERS != cluster), "all but one cluster");
         check(
             &fixtures,
-            &mask(|&row| row % CLUSTERS == cluster && row % 3 == 0),
+            &mask(ROWS, |&row| row % CLUSTERS == cluster && row % 3 == 0),
             "a part of a cluster",
         );
     }
-    check(&fixtures, &mask(|&row| row % CLUSTERS < CLUSTERS / 2), "half of the clusters");
-    check(&fixtures, &mask(|&row| row < ROWS / 2), "the first half");
+    check(&fixtures, &mask(ROWS, |&row| row % CLUSTERS < CLUSTERS / 2), "half of the clusters");
+    check(&fixtures, &mask(ROWS, |&row| row < ROWS / 2), "the first half");
 }
 
 #[test]
@@ -96,8 +90,8 @@ fn knowing_the_rows_beforehand_changes_nothing_that_is_found() {
     let mut scratch = Scratch::default();
     // One, four and ten of twenty clusters. The smallest set is also listed.
     for cluster in [0, 3, 9] {
-        let passing = mask(|&row| row % CLUSTERS <= cluster);
-        let left = mask(|&row| row % CLUSTERS <= cluster && row % 5 != 0);
+        let passing = mask(ROWS, |&row| row % CLUSTERS <= cluster);
+        let left = mask(ROWS, |&row| row % CLUSTERS <= cluster && row % 5 != 0);
         let known = index.know(&passing).expect("graphs do");
         for allowed in [&passing, &left] {
             for query in (0..ROWS).step_by(97) {
@@ -112,7 +106,7 @@ fn knowing_the_rows_beforehand_changes_nothing_that_is_found() {
             }
         }
     }
-    assert!(build(&vectors, 12, 64, 2).know(&mask(|_| true)).is_none());
+    assert!(build(&vectors, 12, 64, 2).know(&mask(ROWS, |_| true)).is_none());
 }
 
 #[test]

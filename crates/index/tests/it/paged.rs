@@ -1,7 +1,8 @@
 //! A graph in pages: what is found, how many pages it takes, stored bytes.
 
 use crate::data::{
-    Random, changed, clustered, exact, l2, mean_recall, open, pool, recall_curve, search, store,
+    Random, changed, clustered, data, exact, l2, mean_recall, open, pool, recall_curve, search,
+    store,
 };
 use proptest::prelude::*;
 use std::sync::LazyLock;
@@ -12,13 +13,6 @@ fn build(vectors: &Vectors, codes: HnswCodes, threads: usize) -> Index {
     let params = IndexParams::Paged(HnswParams { m: 12, ef_construction: 64, seed: 42, codes });
     Index::build(&params, vectors, &pool(threads), &Progress::default(), &Cancel::never())
         .expect("right parameters")
-}
-
-fn data(vector: VectorType, rows: usize, queries: usize) -> (Vectors, Vectors) {
-    let dim = vector.dim();
-    let all = clustered(rows + queries, dim, 50, 1);
-    let (base, queries) = all.split_at(rows * dim);
-    (store(vector, base), store(vector, queries))
 }
 
 #[test]

@@ -1,15 +1,7 @@
 //! How much is found, by metric, element type and effort.
 
-use crate::data::{build, clustered, l2, mean_recall, search, store};
-use vicinal_index::Vectors;
+use crate::data::{build, data, l2, mean_recall, search};
 use vicinal_types::{ElementType, Metric, VectorType};
-
-fn data(vector: VectorType, rows: usize, queries: usize) -> (Vectors, Vectors) {
-    let dim = vector.dim();
-    let all = clustered(rows + queries, dim, 50, 1);
-    let (base, queries) = all.split_at(rows * dim);
-    (store(vector, base), store(vector, queries))
-}
 
 #[test]
 fn clustered_data_is_found_and_more_effort_finds_more() {

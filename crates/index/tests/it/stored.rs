@@ -1,6 +1,7 @@
 //! Serialised indexes: round trips and damaged bytes.
 
 use crate::data::{build, clustered, l2, open, pool, search, store};
+use crate::ivf_stored::changed;
 use bytes::Bytes;
 use proptest::prelude::*;
 use std::sync::LazyLock;
@@ -14,17 +15,6 @@ static FIXTURE: LazyLock<(Vectors, Vec<Section>)> = LazyLock::new(|| {
     let sections = build(&vectors, 4, 24, 1).sections();
     (vectors, sections)
 });
-
-/// The sections with one of them changed.
-fn changed(kind: u32, change: impl FnOnce(&mut Vec<u8>)) -> Vec<Section> {
-    let mut sections = FIXTURE.1.clone();
-    let section =
-        sections.iter_mut().find(|section| section.0 == kind).expect("all kinds are there");
-    let mut bytes = section.2.to_vec();
-    change(&mut bytes);
-    section.2 = Bytes::from(bytes);
-    sections
-}
 
 #[test]
 fn an_opened_index_finds_the_same_with_the_same_work() {
@@ -115,8 +105,8 @@ fn missing_sections_and_unknown_versions_and_kinds_are_errors() {
         let error = open(&newer, vectors).expect_err("a version of the future").to_string();
         assert!(error.contains("version 9, this build reads 1"), "{error}");
     }
-    let error =
-        open(&changed(section::HEADER, |bytes| bytes[0] = 77), vectors).expect_err("no such kind");
+    let error = open(&changed(&FIXTURE.1, section::HEADER, |bytes| bytes[0] = 77), vectors)
+        .expect_err("no such kind");
     assert!(error.to_string().contains("Some(77)"), "{error}");
 }
 
@@ -125,7 +115,7 @@ fn sections_of_any_other_length_are_refused() {
     let (vectors, sections) = &*FIXTURE;
     for (kind, _, bytes) in sections {
         for len in (0..bytes.len()).step_by(bytes.len().div_ceil(97)) {
-            let shorter = changed(*kind, |bytes| bytes.truncate(len));
+            let shorter = changed(&FIXTURE.1, *kind, |bytes| bytes.truncate(len));
             // A list of duplicates cut in half may still be valid.
             assert!(
                 open(&shorter, vectors).is_err() || *kind == section::HNSW_DUPLICATES,
@@ -133,7 +123,7 @@ fn sections_of_any_other_length_are_refused() {
             );
         }
         assert!(
-            open(&changed(*kind, |bytes| bytes.push(0)), vectors).is_err(),
+            open(&changed(&FIXTURE.1, *kind, |bytes| bytes.push(0)), vectors).is_err(),
             "section {kind} and a byte"
         );
     }
@@ -158,7 +148,7 @@ proptest! {
         changes in proptest::collection::vec((any::<usize>(), prop_oneof![0u32..900, any::<u32>(), Just(u32::MAX)]), 1..4),
     ) {
         let kind = FIXTURE.1[section].0;
-        check_survives(&changed(kind, |bytes| {
+        check_survives(&changed(&FIXTURE.1, kind, |bytes| {
             let words = bytes.as_chunks_mut::<4>().0;
             for (at, word) in changes {
                 let count = words.len();
@@ -174,7 +164,7 @@ proptest! {
         bit in 0u8..8,
     ) {
         let kind = FIXTURE.1[section].0;
-        check_survives(&changed(kind, |bytes| {
+        check_survives(&changed(&FIXTURE.1, kind, |bytes| {
             let count = bytes.len();
             bytes[at % count] ^= 1 << bit;
         }));

@@ -58,7 +58,8 @@ pub(crate) async fn operate_privilege_v2(
         }
         _ => {}
     }
-    let is_of_rows = privileges::single(&privilege).is_some_and(|of| of.0 == Level::Collection);
+    let is_of_rows =
+        privileges::single(&privilege).is_some_and(|found| found.0 == Level::Collection);
     let object = if is_of_rows { COLLECTION } else { GLOBAL }.to_owned();
     let scope = scope(database, name, &privilege)?;
     operate(cx, kind, request.role, Granted { privilege, scope, object }).await
@@ -91,9 +92,9 @@ pub(super) fn held(registry: &Registry, name: &str) -> Result<Vec<Granted>> {
     let (noted, mut held) = (registry::note(registry, Topic::Role(name))?.granted, Vec::new());
     for granted in &noted {
         let right = amount(registry, &noted, &granted.scope)?;
-        if right
-            .is_none_or(|right| grants().any(|of| of.scope == granted.scope && of.right == right))
-        {
+        if right.is_none_or(|right| {
+            grants().any(|grant| grant.scope == granted.scope && grant.right == right)
+        }) {
             held.push(granted.clone());
         }
     }
@@ -130,7 +131,8 @@ pub(super) fn check_allowed(registry: &Registry, role: &str, granted: &Granted) 
     let grants = &registry.role(role)?.grants;
     for name in members(registry, &granted.privilege)? {
         let Some((_, need)) = privileges::single(&name) else { continue };
-        let covers = |of: &Grant| of.rows.is_none() && of.scope.covers(granted.scope.object());
+        let covers =
+            |grant: &Grant| grant.rows.is_none() && grant.scope.covers(granted.scope.object());
         if !grants.iter().any(|grant| grant.right >= need && covers(grant)) {
             let group = privileges::group_of(need, &granted.scope);
             return Err(Error::invalid(format!(
@@ -155,7 +157,7 @@ async fn operate(
             return Err(Error::not_found(format!("not found the privilege name[{privilege}]")));
         }
         let (is_grant, before) = (kind == OperatePrivilegeType::Grant, registry.clone());
-        given.retain(|of| (&of.privilege, &of.scope) != (privilege, scope));
+        given.retain(|grant| (&grant.privilege, &grant.scope) != (privilege, scope));
         given.extend(is_grant.then(|| granted.clone()));
         settle(registry, &before, &role, given)?;
         if is_grant {
@@ -195,7 +197,7 @@ fn members(registry: &Registry, name: &str) -> Result<Vec<String>> {
 }
 
 fn level(privilege: &str) -> Option<Level> {
-    privileges::single(privilege).or_else(|| privileges::built_in(privilege)).map(|of| of.0)
+    privileges::single(privilege).or_else(|| privileges::built_in(privilege)).map(|group| group.0)
 }
 
 fn privilege_of(grantor: Option<GrantorEntity>) -> String {

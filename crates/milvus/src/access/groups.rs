@@ -49,7 +49,8 @@ pub(crate) async fn operate_group(
     request: OperatePrivilegeGroupRequest,
 ) -> Outcome<()> {
     let adds = request.r#type() == OperatePrivilegeGroupType::AddPrivilegesToGroup;
-    let (name, asked) = (request.group_name, request.privileges.into_iter().map(|of| of.name));
+    let (name, asked) =
+        (request.group_name, request.privileges.into_iter().map(|entity| entity.name));
     let asked: Group = asked.collect();
     check_own(&name)?;
     if let Some(unknown) = asked.iter().find(|name| privileges::single(name).is_none()) {

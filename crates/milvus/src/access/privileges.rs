@@ -68,18 +68,19 @@ const OLD_GROUPS: [(&str, Level, Right); 5] = [
 pub(super) fn single(name: &str) -> Option<(Level, Right)> {
     let mut rows = SINGLES.into_iter();
     let (level, right, _) =
-        rows.find(|(.., names)| names.split_whitespace().any(|of| of == name))?;
+        rows.find(|(.., names)| names.split_whitespace().any(|known| known == name))?;
     Some((level, right))
 }
 
 pub(super) fn built_in(name: &str) -> Option<(Level, Right)> {
-    let (_, level, right) = GROUPS.into_iter().chain(OLD_GROUPS).find(|(of, ..)| *of == name)?;
+    let (_, level, right) =
+        GROUPS.into_iter().chain(OLD_GROUPS).find(|(known, ..)| *known == name)?;
     Some((level, right))
 }
 
 /// The single privileges of a level that a right allows.
 pub(super) fn allowed(level: Level, right: Right) -> impl Iterator<Item = &'static str> {
-    let rows = SINGLES.into_iter().filter(move |of| of.0 == level && of.1 <= right);
+    let rows = SINGLES.into_iter().filter(move |single| single.0 == level && single.1 <= right);
     rows.flat_map(|(.., names)| names.split_whitespace())
 }
 
@@ -88,7 +89,7 @@ pub(super) fn allowed(level: Level, right: Right) -> impl Iterator<Item = &'stat
 /// A search shows all fields of all rows, as a query does, so either one is the right to read. An
 /// insert replaces rows here, so it stands for an upsert.
 pub(super) fn amount(names: &[String]) -> Option<Right> {
-    let has = |name: &str| names.iter().any(|of| of == name);
+    let has = |name: &str| names.iter().any(|known| known == name);
     let of_groups = names.iter().filter_map(|name| Some(built_in(name)?.1)).max();
     let reads = of_groups.is_some() || has("Search") || has("Query");
     let changes = has("Delete") && (has("Insert") || has("Upsert"));

@@ -16,6 +16,7 @@ use crate::zone::Zone;
 use crate::{names, timestamps};
 use prost::Message as _;
 use vicinal_api::v1;
+use vicinal_service::Name;
 use vicinal_types::{ErrorKind, limits};
 
 /// Milvus' limit. Our own API allows more.
@@ -52,7 +53,7 @@ pub(crate) async fn describe(
     cx: &Context,
     request: DescribeCollectionRequest,
 ) -> Outcome<DescribeCollectionResponse> {
-    let name = (request.db_name.as_str(), request.collection_name.as_str());
+    let name = Name::new(&request.db_name, &request.collection_name);
     let view = lookup::by_name_or_id(cx, name, request.collection_id).await?;
     description(cx, &view)
 }
@@ -73,7 +74,7 @@ pub(crate) async fn describe_all(
     }
     let (mut responses, mut bytes) = (Vec::new(), 0);
     for (name, id) in wanted {
-        let view = lookup::by_name_or_id(cx, (&request.db_name, &name), id).await;
+        let view = lookup::by_name_or_id(cx, Name::new(&request.db_name, &name), id).await;
         let response = match view.and_then(|view| description(cx, &view)) {
             Ok(found) => DescribeCollectionResponse { status: Some(Status::default()), ..found },
             Err(failure) => DescribeCollectionResponse {

@@ -6,7 +6,7 @@ use crate::notes::{self, DYNAMIC_COLUMN, Notes};
 use crate::view::View;
 use std::sync::Arc;
 use vicinal_api::v1;
-use vicinal_service::{NotesChange, declaration_out};
+use vicinal_service::{Name, NotesChange, declaration_out};
 use vicinal_types::ErrorKind;
 
 /// How often a change is decided anew. Each time another has come first, so this many callers can
@@ -24,7 +24,7 @@ pub(super) struct Draft {
 /// has seen.
 pub(super) async fn change(
     cx: &Context,
-    (db_name, name): (&str, &str),
+    Name { database: db_name, name }: Name<'_>,
     decide: impl Fn(&View, &mut Draft) -> Outcome<()>,
 ) -> Outcome<Arc<View>> {
     for _ in 0..ATTEMPTS_MAX {

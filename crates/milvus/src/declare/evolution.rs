@@ -14,12 +14,13 @@ use crate::proto::milvus::*;
 use crate::proto::schema::{DataType, FieldSchema, FunctionSchema};
 use crate::view::View;
 use prost::Message as _;
+use vicinal_service::Name;
 
 pub(crate) async fn add_field(cx: &Context, request: AddCollectionFieldRequest) -> Outcome<()> {
     let field = FieldSchema::decode(request.schema).map_err(Failure::invalid)?;
     let field_infos = vec![FieldInfo { field_schema: Some(field), ..Default::default() }];
     let added = AddRequest { field_infos, ..Default::default() };
-    let name = (request.db_name.as_str(), request.collection_name.as_str());
+    let name = Name::new(&request.db_name, &request.collection_name);
     draft::change(cx, name, |_, draft| add(draft, &added)).await.map(drop)
 }
 
@@ -33,7 +34,7 @@ pub(crate) async fn alter_schema(
         Op::AddRequest(added) => add(draft, added),
         Op::DropRequest(dropped) => remove(draft, dropped),
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide).await?;
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide).await?;
     Ok(AlterCollectionSchemaResponse::default())
 }
 
@@ -60,7 +61,7 @@ pub(crate) async fn alter_field(cx: &Context, request: AlterCollectionFieldReque
         let has_limit = |property: &KeyValuePair| property.key.starts_with("max_");
         if request.properties.iter().any(has_limit) { fields::check_params(field) } else { Ok(()) }
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide).await.map(drop)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide).await.map(drop)
 }
 
 /// A BM25 function comes with its output field, by `AlterCollectionSchema`.
@@ -70,7 +71,7 @@ pub(crate) async fn add_function(
 ) -> Outcome<()> {
     let func_schema = Vec::from_iter(request.function_schema);
     let added = AddRequest { func_schema, ..Default::default() };
-    let name = (request.db_name.as_str(), request.collection_name.as_str());
+    let name = Name::new(&request.db_name, &request.collection_name);
     draft::change(cx, name, |_, draft| add(draft, &added)).await.map(drop)
 }
 
@@ -84,12 +85,12 @@ pub(crate) async fn alter_function(
         let mut all = draft.notes.functions.iter_mut();
         let old = all.find(|function| function.name == request.function_name);
         let old = old.ok_or_else(|| no_function(&request.function_name))?;
-        let meaning = |of: &FunctionSchema| FunctionSchema {
+        let meaning = |function: &FunctionSchema| FunctionSchema {
             id: 0,
             description: String::new(),
             input_field_ids: Vec::new(),
             output_field_ids: Vec::new(),
-            ..of.clone()
+            ..function.clone()
         };
         if meaning(old) != meaning(&new) {
             return Err(Failure::invalid(
@@ -99,7 +100,7 @@ pub(crate) async fn alter_function(
         old.description.clone_from(&new.description);
         Ok(())
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide).await.map(drop)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide).await.map(drop)
 }
 
 /// It succeeds if there is none. A BM25 function goes with its field, by `AlterCollectionSchema`.
@@ -108,19 +109,25 @@ pub(crate) async fn drop_function(
     request: DropCollectionFunctionRequest,
 ) -> Outcome<()> {
     let view = cx.fresh_view(&request.db_name, &request.collection_name).await?;
-    let is_there = view.notes.functions.iter().any(|of| of.name == request.function_name);
+    let is_there =
+        view.notes.functions.iter().any(|function| function.name == request.function_name);
     if is_there { Err(needs_its_field(&request.function_name)) } else { Ok(()) }
 }
 
 fn add(draft: &mut Draft, added: &AddRequest) -> Outcome<()> {
-    let new: Vec<_> =
-        added.field_infos.iter().map(|of| of.field_schema.clone().unwrap_or_default()).collect();
+    let new: Vec<_> = added
+        .field_infos
+        .iter()
+        .map(|info| info.field_schema.clone().unwrap_or_default())
+        .collect();
     if new.is_empty() && added.func_schema.is_empty() {
         return Err(Failure::invalid("there is neither a field nor a function to add"));
     }
     for field in &new {
-        let is_output =
-            added.func_schema.iter().any(|of| of.output_field_names.contains(&field.name));
+        let is_output = added
+            .func_schema
+            .iter()
+            .any(|function| function.output_field_names.contains(&field.name));
         let rules = [
             (field.is_primary_key, "not support to add pk field"),
             (field.is_partition_key, "not support to add partition key field"),
@@ -162,10 +169,13 @@ fn remove(draft: &mut Draft, dropped: &DropRequest) -> Outcome<()> {
 
 fn remove_function(draft: &mut Draft, name: &str) -> Outcome<()> {
     let functions = &mut draft.notes.functions;
-    let at = functions.iter().position(|of| of.name == name).ok_or_else(|| no_function(name))?;
+    let at = functions
+        .iter()
+        .position(|function| function.name == name)
+        .ok_or_else(|| no_function(name))?;
     let function = functions.remove(at);
     for field in draft.notes.fields.clone() {
-        let is_read = |of: &FunctionSchema| of.input_field_names.contains(&field.name);
+        let is_read = |function: &FunctionSchema| function.input_field_names.contains(&field.name);
         if function.output_field_names.contains(&field.name) {
             remove_field(draft, &field)?;
         } else if is_read(&function)
@@ -180,10 +190,10 @@ fn remove_function(draft: &mut Draft, name: &str) -> Outcome<()> {
 
 fn remove_field(draft: &mut Draft, field: &FieldSchema) -> Outcome<()> {
     let (notes, name) = (&mut draft.notes, &field.name);
-    let is_used = |of: &FunctionSchema| {
-        of.input_field_names.contains(name) || of.output_field_names.contains(name)
+    let is_used = |function: &FunctionSchema| {
+        function.input_field_names.contains(name) || function.output_field_names.contains(name)
     };
-    let vector_count = notes.fields.iter().filter(|of| fields::is_vector(of)).count();
+    let vector_count = notes.fields.iter().filter(|field| fields::is_vector(field)).count();
     let rules = [
         (field.is_primary_key, "primary key field"),
         (field.is_partition_key, "partition key field"),
@@ -201,10 +211,10 @@ fn remove_field(draft: &mut Draft, field: &FieldSchema) -> Outcome<()> {
     notes.fields.retain(|other| other.field_id != field.field_id);
     notes.indexes.retain(|index| index.field_id != field.field_id);
     let (spec, column) = (&mut draft.spec, column_of(field));
-    spec.vectors.retain(|of| of.name != column);
-    spec.columns.retain(|of| of.name != column);
+    spec.vectors.retain(|dense| dense.name != column);
+    spec.columns.retain(|scalar| scalar.name != column);
     if let Some(sparse) = &mut spec.sparse {
-        sparse.columns.retain(|of| of.name != column);
+        sparse.columns.retain(|kept| kept.name != column);
     }
     if spec.default_vector == column {
         spec.default_vector.clear();

@@ -173,7 +173,9 @@ fn check_counts(field: &FieldSchema, draft: &Draft) -> Outcome<()> {
             "maximum field's number should be limited to {FIELDS_MAX}"
         )));
     }
-    if is_vector(field) && fields.iter().filter(|of| is_vector(of)).count() >= VECTOR_FIELDS_MAX {
+    if is_vector(field)
+        && fields.iter().filter(|field| is_vector(field)).count() >= VECTOR_FIELDS_MAX
+    {
         return Err(Failure::invalid(format!(
             "maximum vector field's number should be limited to {VECTOR_FIELDS_MAX}"
         )));
@@ -185,9 +187,9 @@ fn check_counts(field: &FieldSchema, draft: &Draft) -> Outcome<()> {
 fn check_roles(field: &FieldSchema, draft: &Draft) -> Outcome<()> {
     type Role = fn(&FieldSchema) -> bool;
     let roles: [(&str, Role); 3] = [
-        ("primary key", |of| of.is_primary_key),
-        ("partition key", |of| of.is_partition_key),
-        ("clustering key", |of| of.is_clustering_key),
+        ("primary key", |field| field.is_primary_key),
+        ("partition key", |field| field.is_partition_key),
+        ("clustering key", |field| field.is_clustering_key),
     ];
     let name = &field.name;
     for (role, has) in roles {
@@ -277,7 +279,8 @@ fn vector_column(
     name: String,
     element: ElementType,
 ) -> Outcome<v1::VectorColumn> {
-    let (of, max, is_binary) = (&field.name, limits::DIM_MAX, element == ElementType::Binary);
+    let (given, max) = (&field.name, limits::DIM_MAX);
+    let is_binary = element == ElementType::Binary;
     let dim = number(field, "dim")?;
     let wrong = |what: String| Err(Failure::invalid(format!("invalid dimension: {dim}{what}")));
     let kind = if is_binary { "binary" } else { "float" };
@@ -285,13 +288,13 @@ fn vector_column(
         _ if dim < 2 => return wrong(format!(". should be in range 2 ~ {max}")),
         _ if is_binary && dim % 8 != 0 => {
             return wrong(format!(
-                " of field {of}. binary vector dimension should be multiple of 8. "
+                " of field {given}. binary vector dimension should be multiple of 8. "
             ));
         }
         Ok(dimension) if dimension <= max => dimension,
         Ok(_) | Err(_) => {
             return wrong(format!(
-                " of field {of}. {kind} vector dimension should be in range 2 ~ {max}"
+                " of field {given}. {kind} vector dimension should be in range 2 ~ {max}"
             ));
         }
     };

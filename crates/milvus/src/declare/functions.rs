@@ -32,7 +32,7 @@ pub(super) fn add_with_fields(
     functions.iter().try_for_each(check_kind)?;
     for mut field in new_fields {
         field.is_function_output =
-            functions.iter().any(|of| of.output_field_names.contains(&field.name));
+            functions.iter().any(|function| function.output_field_names.contains(&field.name));
         fields::add(draft, field)?;
     }
     functions.into_iter().try_for_each(|function| add(draft, function))
@@ -55,7 +55,8 @@ fn add(draft: &mut Draft, mut function: FunctionSchema) -> Outcome<()> {
     };
     let input = only("input", &function.input_field_names)?;
     let output = only("output", &function.output_field_names)?;
-    let is_taken = notes.functions.iter().any(|of| of.output_field_names.contains(&output.name));
+    let is_taken =
+        notes.functions.iter().any(|function| function.output_field_names.contains(&output.name));
     let rules = [
         (!fields::is_text(&input), "BM25 function input field must be a VARCHAR/TEXT field"),
         (

@@ -13,6 +13,7 @@ use crate::view::View;
 use crate::{names, pairs};
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
+use vicinal_service::Name;
 
 const DYNAMIC_FIELD: &str = "$meta";
 
@@ -25,7 +26,7 @@ pub(crate) async fn create(cx: &Context, request: CreateIndexRequest) -> Outcome
     let CreateIndexRequest { db_name, collection_name, field_name, extra_params, index_name } =
         &request;
     let decide = |_: &View, draft: &mut Draft| add(draft, field_name, index_name, extra_params);
-    draft::change(cx, (db_name, collection_name), decide).await.map(std::mem::drop)
+    draft::change(cx, Name::new(db_name, collection_name), decide).await.map(std::mem::drop)
 }
 
 pub(crate) async fn alter(cx: &Context, request: AlterIndexRequest) -> Outcome<()> {
@@ -57,7 +58,7 @@ pub(crate) async fn alter(cx: &Context, request: AlterIndexRequest) -> Outcome<(
         index.params.sort_by(|a, b| a.key.cmp(&b.key));
         Ok(())
     };
-    draft::change(cx, (db_name, collection_name), decide).await.map(std::mem::drop)
+    draft::change(cx, Name::new(db_name, collection_name), decide).await.map(std::mem::drop)
 }
 
 /// It succeeds if there is none. The column goes back to an automatic index.
@@ -76,16 +77,16 @@ pub(crate) async fn drop(cx: &Context, request: DropIndexRequest) -> Outcome<()>
             let reason = "vector index cannot be dropped on loaded collection: index cannot be dropped, collection is loaded, please release it first";
             return Err(Failure::new(Code::Unexpected, reason));
         }
-        for column in draft.spec.vectors.iter_mut().filter(|of| of.name == field.column) {
+        for column in draft.spec.vectors.iter_mut().filter(|dense| dense.name == field.column) {
             let kind = v1::IndexKind::Auto.into();
             column.index = Some(v1::IndexSpec { kind, ..Default::default() });
         }
-        for column in draft.spec.columns.iter_mut().filter(|of| of.name == field.column) {
+        for column in draft.spec.columns.iter_mut().filter(|scalar| scalar.name == field.column) {
             column.set_index(v1::ColumnIndex::Auto);
         }
         Ok(())
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide)
         .await
         .map(std::mem::drop)
 }
@@ -190,8 +191,9 @@ pub(super) fn add(
     declare(&mut declared, &field, &params)?;
     let target = target_of(&field, &index);
     let indexes = &draft.notes.indexes;
-    let rival =
-        indexes.iter().find(|of| of.field_id == field.field_id && target_of(&field, of) == target);
+    let rival = indexes
+        .iter()
+        .find(|known| known.field_id == field.field_id && target_of(&field, known) == target);
     if name.is_empty() {
         index.name = rival.map_or(target, |rival| rival.name.clone());
     }
@@ -235,14 +237,18 @@ fn declare(draft: &mut Draft, field: &FieldSchema, params: &Params) -> Outcome<(
             .spec
             .columns
             .iter_mut()
-            .filter(|of| of.name == name)
-            .for_each(|of| of.set_index(index));
+            .filter(|scalar| scalar.name == name)
+            .for_each(|scalar| scalar.set_index(index));
         return Ok(());
     }
     params.check_sparse(field)?;
-    let function =
-        draft.notes.functions.iter().find(|of| of.output_field_names.contains(&field.name));
-    let input = function.and_then(|of| draft.notes.field(of.input_field_names.first()?));
+    let function = draft
+        .notes
+        .functions
+        .iter()
+        .find(|function| function.output_field_names.contains(&field.name));
+    let input =
+        function.and_then(|function| draft.notes.field(function.input_field_names.first()?));
     let Some(input) = input.map(column_of) else { return Ok(()) };
     let mut texts = draft.texts().iter_mut().filter(|index| fields::reads_only(index, &input));
     texts.try_for_each(|index| params.declare_bm25(index))
@@ -290,18 +296,21 @@ async fn only(cx: &Context, request: DescribeIndexRequest) -> Outcome<IndexDescr
 /// The rows of full segments that may still wait for the column's index.
 fn pending_rows(described: &v1::DescribeCollectionResponse, column: &str) -> u64 {
     let is_pending = |segment: &&v1::SegmentDescription| {
-        let is_built = |of: &v1::SegmentIndex| {
-            of.column == column && of.building.is_empty() && !of.index.starts_with("FLAT")
+        let is_built = |index: &v1::SegmentIndex| {
+            index.column == column && index.building.is_empty() && !index.index.starts_with("FLAT")
         };
         segment.state() != v1::SegmentState::Growing
-            && described.shards.iter().any(|of| of.shard == segment.shard && !of.fully_indexed)
+            && described
+                .shards
+                .iter()
+                .any(|shard| shard.shard == segment.shard && !shard.fully_indexed)
             && !segment.indexes.iter().any(is_built)
     };
     described
         .segments
         .iter()
         .filter(is_pending)
-        .map(|of| of.rows.saturating_sub(of.deleted_rows))
+        .map(|segment| segment.rows.saturating_sub(segment.deleted_rows))
         .sum()
 }
 

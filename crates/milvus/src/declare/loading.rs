@@ -7,6 +7,7 @@ use crate::failure::{Code, Failure, Outcome};
 use crate::proto::common::LoadState;
 use crate::proto::milvus::*;
 use crate::view::View;
+use vicinal_service::Name;
 
 /// The only resource group. It has all nodes.
 pub(super) const RESOURCE_GROUP: &str = "__default_resource_group";
@@ -30,7 +31,7 @@ pub(crate) async fn load(cx: &Context, request: LoadCollectionRequest) -> Outcom
         draft.notes.partitions.iter_mut().for_each(|partition| partition.is_loaded = true);
         Ok(())
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide).await.map(drop)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide).await.map(drop)
 }
 
 pub(crate) async fn load_partitions(cx: &Context, request: LoadPartitionsRequest) -> Outcome<()> {
@@ -41,7 +42,7 @@ pub(crate) async fn load_partitions(cx: &Context, request: LoadPartitionsRequest
         load.prepare(cx, view, draft)?;
         mark(view, draft, &request.partition_names, LoadState::Loaded)
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide).await.map(drop)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide).await.map(drop)
 }
 
 pub(crate) async fn release(cx: &Context, request: ReleaseCollectionRequest) -> Outcome<()> {
@@ -50,7 +51,7 @@ pub(crate) async fn release(cx: &Context, request: ReleaseCollectionRequest) -> 
         draft.notes.partitions.iter_mut().for_each(|partition| partition.is_loaded = false);
         Ok(())
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide).await.map(drop)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide).await.map(drop)
 }
 
 pub(crate) async fn release_partitions(
@@ -63,7 +64,7 @@ pub(crate) async fn release_partitions(
         draft.notes.is_loaded_whole &= draft.notes.is_loaded();
         Ok(())
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide).await.map(drop)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide).await.map(drop)
 }
 
 pub(crate) async fn state(
@@ -106,7 +107,7 @@ fn mark(view: &View, draft: &mut Draft, names: &[String], state: LoadState) -> O
     }
     for name in names {
         let number = view.partition(name)?.number;
-        for partition in draft.notes.partitions.iter_mut().filter(|of| of.number == number) {
+        for partition in draft.notes.partitions.iter_mut().filter(|known| known.number == number) {
             partition.is_loaded = state == LoadState::Loaded;
         }
     }
@@ -148,8 +149,10 @@ impl Load<'_> {
         if vectors().next().is_none() && !names.is_empty() {
             return Err(Failure::invalid(format!("{list} vector field")));
         }
-        let bare: Vec<_> =
-            vectors().filter(|of| view.index(of).is_none()).map(|of| of.name.as_str()).collect();
+        let bare: Vec<_> = vectors()
+            .filter(|field| view.index(field).is_none())
+            .map(|field| field.name.as_str())
+            .collect();
         if bare.is_empty() {
             return Ok(());
         }

@@ -5,11 +5,12 @@ use crate::failure::{Code, Failure, Outcome};
 use crate::view::View;
 use std::sync::Arc;
 use vicinal_api::v1;
+use vicinal_service::Name;
 
 /// Finds a collection by its name or, without one, by its id.
 pub(super) async fn by_name_or_id(
     cx: &Context,
-    (db_name, name): (&str, &str),
+    Name { database: db_name, name }: Name<'_>,
     id: i64,
 ) -> Outcome<Arc<View>> {
     if !name.is_empty() || id == 0 {

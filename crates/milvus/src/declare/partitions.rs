@@ -10,6 +10,7 @@ use crate::proto::milvus::*;
 use crate::view::View;
 use crate::{names, timestamps};
 use vicinal_api::v1;
+use vicinal_service::Name;
 
 /// Milvus' limit. Their names then take at most a quarter of the notes.
 pub(super) const PARTITIONS_MAX: usize = 1_024;
@@ -44,7 +45,7 @@ pub(crate) async fn create(cx: &Context, request: CreatePartitionRequest) -> Out
         draft.notes.partitions.push(partition);
         Ok(())
     };
-    draft::change(cx, (&request.db_name, &request.collection_name), decide)
+    draft::change(cx, Name::new(&request.db_name, &request.collection_name), decide)
         .await
         .map(std::mem::drop)
 }
@@ -65,7 +66,7 @@ pub(crate) async fn drop(cx: &Context, request: DropPartitionRequest) -> Outcome
         }
         Ok(())
     };
-    let now = draft::change(cx, (view.database(), view.name()), decide).await?;
+    let now = draft::change(cx, Name::new(view.database(), view.name()), decide).await?;
     if rows.is_some() && now.id() == view.id() {
         lookup::delete(cx, &view, rows).await?;
     }

@@ -11,6 +11,7 @@ use crate::proto::schema::DataType;
 use crate::view::View;
 use crate::zone::Zone;
 use vicinal_api::v1;
+use vicinal_service::Name;
 
 pub(super) const TIMEZONE: &str = "timezone";
 pub(super) const TTL_FIELD: &str = "ttl_field";
@@ -49,7 +50,7 @@ pub(crate) async fn alter(cx: &Context, request: AlterCollectionRequest) -> Outc
         }
         Ok(())
     };
-    draft::change(cx, (db_name, collection_name), decide).await.map(drop)
+    draft::change(cx, Name::new(db_name, collection_name), decide).await.map(drop)
 }
 
 /// Checks the properties that have an effect, or that Milvus checks.

@@ -15,6 +15,7 @@ use crate::timestamps;
 use crate::view::View;
 use std::collections::BTreeSet;
 use vicinal_api::v1;
+use vicinal_service::Name;
 use vicinal_types::ErrorKind;
 
 pub(crate) async fn flush(cx: &Context, request: FlushRequest) -> Outcome<FlushResponse> {
@@ -88,7 +89,7 @@ pub(crate) async fn compact(
     cx: &Context,
     request: ManualCompactionRequest,
 ) -> Outcome<ManualCompactionResponse> {
-    let name = (request.db_name.as_str(), request.collection_name.as_str());
+    let name = Name::new(&request.db_name, &request.collection_name);
     let view = lookup::by_name_or_id(cx, name, request.collection_id).await?;
     seal(cx, view.database(), view.name()).await?;
     // The id names the collection, so that any node can tell the state.
@@ -163,7 +164,8 @@ pub(crate) async fn loaded(
         return Ok(GetQuerySegmentInfoResponse::default());
     }
     let (described, route) = (lookup::description(cx, &view).await?, route(cx, &view).await?);
-    let index = view.fields.iter().filter(|field| field.is_vector()).find_map(|of| view.index(of));
+    let index =
+        view.fields.iter().filter(|field| field.is_vector()).find_map(|field| view.index(field));
     let info = |segment: &v1::SegmentDescription| {
         let shard = route.shards.iter().find(|shard| shard.shard == segment.shard);
         let node_ids = shard.map(|shard| nodes_of(cx, shard)).unwrap_or_default();
@@ -181,7 +183,8 @@ pub(crate) async fn loaded(
             is_sorted: true,
         }
     };
-    let sealed = described.segments.iter().filter(|of| of.state() == v1::SegmentState::Sealed);
+    let sealed =
+        described.segments.iter().filter(|segment| segment.state() == v1::SegmentState::Sealed);
     Ok(GetQuerySegmentInfoResponse { infos: sealed.map(info).collect(), status: None })
 }
 
@@ -190,7 +193,7 @@ pub(crate) async fn replicas(
     cx: &Context,
     request: GetReplicasRequest,
 ) -> Outcome<GetReplicasResponse> {
-    let name = (request.db_name.as_str(), request.collection_name.as_str());
+    let name = Name::new(&request.db_name, &request.collection_name);
     let view = lookup::by_name_or_id(cx, name, request.collection_id).await?;
     if !view.is_loaded() {
         return Ok(GetReplicasResponse::default());
@@ -202,10 +205,10 @@ pub(crate) async fn replicas(
     let replica = |(at, number): (usize, i32)| {
         let copy = |shard: &v1::ShardRoute| {
             let node = nodes_of(cx, shard)[at];
-            let known = route.nodes.iter().find(|of| of.node_id.cast_signed() == node);
+            let known = route.nodes.iter().find(|member| member.node_id.cast_signed() == node);
             ShardReplica {
                 leader_id: node,
-                leader_addr: known.map(|of| of.address.clone()).unwrap_or_default(),
+                leader_addr: known.map(|member| member.address.clone()).unwrap_or_default(),
                 dm_channel_name: format!("shard-{}", shard.shard),
                 node_ids: vec![node],
             }
@@ -230,11 +233,14 @@ pub(crate) async fn replicas(
 async fn plans(cx: &Context, id: i64) -> Outcome<(CompactionState, Vec<CompactionMergeInfo>)> {
     let view = match id >> 31 {
         ..=0 => None,
-        collection => lookup::if_there(lookup::by_name_or_id(cx, ("", ""), collection).await)?,
+        collection => {
+            lookup::if_there(lookup::by_name_or_id(cx, Name::new("", ""), collection).await)?
+        }
     };
     let Some(view) = view else { return Ok((CompactionState::Completed, Vec::new())) };
     let described = lookup::description(cx, &view).await?;
-    let sealed = described.segments.iter().filter(|of| of.state() == v1::SegmentState::Sealed);
+    let sealed =
+        described.segments.iter().filter(|segment| segment.state() == v1::SegmentState::Sealed);
     let plan = |target| CompactionMergeInfo { sources: vec![target], target };
     let state = if described.fully_indexed {
         CompactionState::Completed

@@ -12,7 +12,8 @@ pub(super) fn compare(
     left: Term,
     right: Term,
 ) -> Result<Term, String> {
-    let is_constant = |term: &Term| matches!(term, Term::Value(of) if of.as_constant().is_some());
+    let is_constant =
+        |term: &Term| matches!(term, Term::Value(value) if value.as_constant().is_some());
     if is_constant(&left) && !is_constant(&right) {
         return compare(zone, mirrored(operator), right, left);
     }

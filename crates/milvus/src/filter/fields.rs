@@ -106,10 +106,10 @@ fn spelled(step: &Step) -> Option<String> {
     }
 }
 
-fn item(of: Node, step: Step) -> Result<Node, String> {
+fn item(whole: Node, step: Step) -> Result<Node, String> {
     let step = match step {
         Step::Key(key) => Constant::Text(key),
         Step::Place(place) => Constant::Int(place.into()),
     };
-    Node::call(Operator::Item, vec![of, Node::Constant(step)])
+    Node::call(Operator::Item, vec![whole, Node::Constant(step)])
 }

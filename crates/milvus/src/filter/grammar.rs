@@ -261,8 +261,8 @@ impl Parser<'_> {
         let is_negated = self.tokens.skip("not")?
             || self.tokens.skip("!")?
             || *self.tokens.peek() == Token::Sign("!~");
-        let found =
-            infix_of(self.tokens.peek()).filter(|(_, of)| !is_negated || *of == Strength::In);
+        let found = infix_of(self.tokens.peek())
+            .filter(|(_, strength)| !is_negated || *strength == Strength::In);
         let (mut action, strength) = found.ok_or_else(|| self.tokens.unexpected("an operator"))?;
         self.tokens.take()?;
         if let (Action::Compare(second), Strength::Order) = (action, strength) {

@@ -41,12 +41,18 @@ impl<'a> Templates<'a> {
     fn array(&mut self, array: &TemplateArrayValue) -> Result<Constant, String> {
         match &array.data {
             None => Ok(Constant::List(Vec::new())),
-            Some(Data::BoolData(of)) => self.list(&of.data, |_, item| Ok(Constant::Bool(*item))),
-            Some(Data::LongData(of)) => self.list(&of.data, |_, item| Ok(Constant::Int(*item))),
-            Some(Data::DoubleData(of)) => self.list(&of.data, |_, item| Constant::float(*item)),
-            Some(Data::StringData(of)) => self.list(&of.data, |own, item| own.text(item)),
-            Some(Data::ArrayData(of)) => self.list(&of.data, Self::array),
-            Some(Data::JsonData(of)) => self.list(&of.data, |own, item| {
+            Some(Data::BoolData(given)) => {
+                self.list(&given.data, |_, item| Ok(Constant::Bool(*item)))
+            }
+            Some(Data::LongData(given)) => {
+                self.list(&given.data, |_, item| Ok(Constant::Int(*item)))
+            }
+            Some(Data::DoubleData(given)) => {
+                self.list(&given.data, |_, item| Constant::float(*item))
+            }
+            Some(Data::StringData(given)) => self.list(&given.data, |own, item| own.text(item)),
+            Some(Data::ArrayData(given)) => self.list(&given.data, Self::array),
+            Some(Data::JsonData(given)) => self.list(&given.data, |own, item| {
                 own.spend(item.len())?;
                 let json = serde_json::from_slice(item);
                 own.json(

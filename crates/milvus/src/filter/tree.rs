@@ -27,7 +27,10 @@ pub(super) fn expression(node: Node, parameters: &mut Parameters) -> v1::Express
             Operator::In | Operator::ContainsAny | Operator::ContainsAll,
             [value, Node::Constant(Constant::List(items))],
         ) => listed(operator, value, std::mem::take(items), parameters),
-        _ => call(operator, operands.into_iter().map(|of| expression(of, parameters)).collect()),
+        _ => call(
+            operator,
+            operands.into_iter().map(|operand| expression(operand, parameters)).collect(),
+        ),
     }
 }
 

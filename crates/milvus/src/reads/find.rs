@@ -3,9 +3,9 @@
 use super::groups::Groups;
 use super::options::{self, refusal};
 use super::outputs::{self, Outputs};
-use super::part::{Part, Scale};
 use super::query::Reader;
 use super::rows::{Cells, IDS, Key};
+use super::sub_search::{Scale, SubSearch};
 use super::vectors::{self, Queries};
 use super::walk::{self, Hits, Walk};
 use crate::failure::{Failure, Outcome};
@@ -26,9 +26,12 @@ pub(super) struct Found {
 }
 
 /// Searches with what all parts of a request share.
+#[derive(Clone, Copy)]
 pub(super) struct Finder<'a> {
-    pub(super) reader: Reader<'a>,
+    pub(super) reader: &'a Reader<'a>,
     pub(super) outputs: &'a Outputs,
+    /// Those of the outputs that come with the hits: all, or the first ones.
+    pub(super) columns: &'a [String],
     pub(super) groups: Option<&'a Groups>,
 }
 
@@ -40,14 +43,16 @@ impl Found {
 }
 
 impl Finder<'_> {
-    pub(super) async fn find(&self, mut part: Part) -> Outcome<Found> {
+    pub(super) async fn find(&self, mut part: SubSearch) -> Outcome<Found> {
         let zeros = replace_zeros(&mut part);
         let view = self.reader.view;
         let grouping =
             self.groups.map_or(Some((String::new(), 0)), |groups| groups.native(view, part.window));
         let mut found = match grouping {
-            Some(grouping) if part.inner_radius.is_none() || view.fields[part.field].is_dense() => {
-                self.batch(part, grouping).await?
+            Some((column, size))
+                if part.inner_radius.is_none() || view.fields[part.field].is_dense() =>
+            {
+                self.batch(part, column, size).await?
             }
             // Boxed, so that other searches do not carry this state.
             Some(_) | None => Box::pin(self.walked(&part)).await?,
@@ -65,7 +70,7 @@ impl Finder<'_> {
     /// The vectors or texts of the rows with these keys, as queries.
     pub(super) async fn queries_of(
         &self,
-        part: &Part,
+        part: &SubSearch,
         keys: &schema::IDs,
         within: Option<v1::Expression>,
     ) -> Outcome<Queries> {
@@ -121,8 +126,8 @@ impl Finder<'_> {
     }
 
     /// Sends all queries in one request.
-    async fn batch(&self, part: Part, (group_by, group_size): (String, u32)) -> Outcome<Found> {
-        let (view, columns) = (self.reader.view, &self.outputs.columns);
+    async fn batch(&self, part: SubSearch, group_by: String, group_size: u32) -> Outcome<Found> {
+        let (view, columns) = (self.reader.view, self.columns);
         let (field, all) = (&view.fields[part.field], &part.queries.values);
         let given = || all.iter().filter(|query| !query.is_empty());
         let mut request = v1::SearchBatchRequest {
@@ -130,7 +135,7 @@ impl Finder<'_> {
             collection: view.name().to_owned(),
             k: part.window.limit,
             offset: part.window.offset,
-            columns: columns.clone(),
+            columns: columns.to_vec(),
             params: Some(part.params),
             options: Some(self.reader.options.clone()),
             filter: part.filter,
@@ -164,11 +169,11 @@ impl Finder<'_> {
     }
 
     /// Walks the hits of each query, for what a single request cannot ask.
-    async fn walked(&self, part: &Part) -> Outcome<Found> {
+    async fn walked(&self, part: &SubSearch) -> Outcome<Found> {
         check_hit_count(self.hit_count(part))?;
-        let (mut found, columns) = (Found::default(), &self.outputs.columns);
+        let (mut found, columns) = (Found::default(), self.columns);
         for query in &part.queries.values {
-            let mut walk = Walk::new(&self.reader, part, query, part.inner_radius)?;
+            let mut walk = Walk::new(self.reader, part, query, part.inner_radius)?;
             found.push(if let Some(groups) = self.groups {
                 groups.gather(&mut walk, part.window, columns).await?
             } else {
@@ -181,7 +186,7 @@ impl Finder<'_> {
     }
 
     /// The most hits that a part takes.
-    pub(super) fn hit_count(&self, part: &Part) -> usize {
+    pub(super) fn hit_count(&self, part: &SubSearch) -> usize {
         let size = self.groups.map_or(1, |groups| groups.size as usize);
         part.queries.values.len() * part.window.depth() as usize * size
     }
@@ -198,7 +203,7 @@ pub(super) fn check_hit_count(count: usize) -> Outcome<()> {
 
 /// Under COSINE, Milvus gives every row the score 0 for a query of zeros, which we refuse. So any
 /// rows are the nearest, and another query finds some. Returns the places of such queries.
-pub(super) fn replace_zeros(part: &mut Part) -> Vec<usize> {
+pub(super) fn replace_zeros(part: &mut SubSearch) -> Vec<usize> {
     let mut places = Vec::new();
     if part.scale != Scale::Cosine {
         return places;

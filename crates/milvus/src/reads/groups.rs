@@ -133,7 +133,7 @@ impl Groups {
                     groups.push(Vec::new());
                 }
                 if let Some(group) =
-                    places.get(&key).map(|at| &mut groups[*at]).filter(|of| of.len() < size)
+                    places.get(&key).map(|at| &mut groups[*at]).filter(|group| group.len() < size)
                 {
                     group.push(kept.scores.len() + taken.len());
                     taken.push(row);

@@ -12,7 +12,7 @@
 
 use super::find::{Finder, Found, replace_zeros};
 use super::options;
-use super::part::Part;
+use super::sub_search::SubSearch;
 use super::walk::{Hits, Walk};
 use crate::failure::{Failure, Outcome};
 use crate::pairs;
@@ -66,14 +66,14 @@ impl Page {
     pub(super) async fn find(
         self,
         finder: &Finder<'_>,
-        mut part: Part,
+        mut part: SubSearch,
     ) -> Outcome<(Found, SearchIteratorV2Results)> {
         if part.queries.values.len() != 1 {
             return Err(Failure::invalid("a search iterator takes one query"));
         }
         let is_zero = !replace_zeros(&mut part).is_empty();
         let (query, columns) = (&part.queries.values[0], &finder.outputs.columns);
-        let start = |best| Walk::new(&finder.reader, &part, query, best);
+        let start = |best| Walk::new(finder.reader, &part, query, best);
         let merit = |score| part.scale.merit(score);
         let (best, worst) = (merit(f32::MAX), merit(f32::MIN));
         let (first_bound, first_cursor) = self.id.as_deref().and_then(first_page).unzip();

@@ -127,7 +127,7 @@ pub(super) fn check_params(view: &View, params: &[KeyValuePair]) -> Outcome<()> 
     let lacking = [("order_by_fields", "order_by"), ("rls_principal", "row policies")];
     match lacking
         .into_iter()
-        .find(|(key, _)| pairs::get(params, key).is_some_and(|of| !of.is_empty()))
+        .find(|(key, _)| pairs::get(params, key).is_some_and(|text| !text.is_empty()))
     {
         Some((_, feature)) => Err(Failure::unimplemented(feature)),
         None => Ok(()),

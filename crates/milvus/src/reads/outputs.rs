@@ -72,7 +72,7 @@ impl Outputs {
                 )));
             }
             if (is_named || name == "*" && is_readable(field))
-                && self.fields.iter().all(|of| of.0 != at)
+                && self.fields.iter().all(|known| known.0 != at)
             {
                 let place = self.fetch(&field.column);
                 self.fields.push((at, place));

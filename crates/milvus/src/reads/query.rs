@@ -50,7 +50,7 @@ pub(crate) async fn query(cx: &Context, request: QueryRequest) -> Outcome<QueryR
     } else {
         let keys = condition.keys(&view).filter(|keys| reader.can_get(keys));
         let mut rows = match keys {
-            Some(keys) => cut(reader.get(sorted(keys), &outputs.columns).await?, window),
+            Some(keys) => cut(reader.get(sorted(keys), None, &outputs.columns).await?.0, window),
             None => reader.scroll(condition.into_filter(), &outputs.columns, window).await?,
         };
         (outputs.names(&view), outputs.data(&view, &mut rows)?)
@@ -102,8 +102,8 @@ impl Reader<'_> {
         columns: &[String],
         window: Option<Window>,
     ) -> Outcome<Rows> {
-        let (mut skipped, mut wanted) =
-            window.map_or((0, usize::MAX), |of| (of.offset as usize, of.limit as usize));
+        let (mut skipped, mut wanted) = window
+            .map_or((0, usize::MAX), |window| (window.offset as usize, window.limit as usize));
         let (mut rows, mut cursor, mut bytes) = (Rows::default(), Vec::new(), 0);
         loop {
             // Rows before the window are read without their columns.
@@ -183,7 +183,13 @@ impl Reader<'_> {
             && self.view.collection.spec.schema.shard_key().is_none()
     }
 
-    async fn get(&self, keys: v1::Ids, columns: &[String]) -> Outcome<Rows> {
+    /// The rows of these keys that are there, in their order, and their bytes. `key` names their tenant.
+    pub(super) async fn get(
+        &self,
+        keys: v1::Ids,
+        key: Option<v1::Value>,
+        columns: &[String],
+    ) -> Outcome<(Rows, usize)> {
         let request = v1::GetRequest {
             with_versions: false,
             database: self.view.database().to_owned(),
@@ -191,9 +197,11 @@ impl Reader<'_> {
             ids: Some(keys),
             columns: columns.to_vec(),
             options: Some(self.options.clone()),
-            key: None,
+            key,
         };
-        Rows::of_batch(self.cx.native.get(request).await?.rows, columns)
+        let answer = self.cx.native.get(request).await.map_err(refusal)?;
+        let bytes = answer.encoded_len();
+        Ok((Rows::of_batch(answer.rows, columns)?, bytes))
     }
 }
 

@@ -6,8 +6,8 @@
 use super::find::Found;
 use super::groups::Groups;
 use super::options::Window;
-use super::part::Scale;
 use super::rows::{IDS, Key};
+use super::sub_search::Scale;
 use super::walk::Hits;
 use crate::failure::{Failure, Outcome};
 use crate::pairs;
@@ -30,6 +30,8 @@ pub(super) struct Ranker {
     scorer: Scorer,
     /// The place of the shard key among the columns. Tenants may have the same ids.
     pub(super) tenant: Option<usize>,
+    /// If it is known that it reads only the first columns: how many.
+    pub(super) column_count: Option<usize>,
 }
 
 enum Method {
@@ -61,7 +63,7 @@ impl Ranker {
         scales: Vec<Scale>,
         window: Window,
     ) -> Outcome<Self> {
-        let method = match function.map_or(&[][..], |of| &of.functions) {
+        let method = match function.map_or(&[][..], |score| &score.functions) {
             [] => Method::of_strategy(params)?,
             [function] if function.r#type() != FunctionType::Rerank => {
                 return Err(Failure::invalid(format!("{} is not rerank function", function.name)));
@@ -91,7 +93,7 @@ impl Ranker {
                 )));
             }
         };
-        Ok(Self { method, scales, window, scorer, tenant: None })
+        Ok(Self { method, scales, window, scorer, tenant: None, column_count: None })
     }
 
     /// Joins the answers of the searches, which have the same number of queries.

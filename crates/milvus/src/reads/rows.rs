@@ -132,13 +132,13 @@ impl Cells {
 
     fn new(values: Values, count: usize) -> Self {
         match values {
-            Values::Bools(of) => Self::Bools(of.values),
-            Values::Ints(of) | Values::Timestamps(of) => Self::Ints(of.values),
-            Values::Floats(of) => Self::Floats(of.values),
-            Values::Doubles(of) => Self::Doubles(of.values),
-            Values::Strings(of) | Values::Json(of) => Self::Strings(of.values),
-            Values::Arrays(of) => Self::Arrays(arrays(of)),
-            Values::Vectors(of) => Self::Vectors(vectors(of, count)),
+            Values::Bools(list) => Self::Bools(list.values),
+            Values::Ints(list) | Values::Timestamps(list) => Self::Ints(list.values),
+            Values::Floats(list) => Self::Floats(list.values),
+            Values::Doubles(list) => Self::Doubles(list.values),
+            Values::Strings(list) | Values::Json(list) => Self::Strings(list.values),
+            Values::Arrays(list) => Self::Arrays(arrays(list)),
+            Values::Vectors(list) => Self::Vectors(vectors(list, count)),
         }
     }
 
@@ -196,20 +196,20 @@ fn arrays(v1::ArrayValues { lengths, items }: v1::ArrayValues) -> Vec<ScalarFiel
         arrays.map(|data| ScalarField { data: Some(data), ..Default::default() }).collect()
     }
     match items {
-        Some(Items::Bools(of)) => {
-            cut(of.values, &lengths, |data| Data::BoolData(schema::BoolArray { data }))
+        Some(Items::Bools(list)) => {
+            cut(list.values, &lengths, |data| Data::BoolData(schema::BoolArray { data }))
         }
-        Some(Items::Ints(of) | Items::Timestamps(of)) => {
-            cut(of.values, &lengths, |data| Data::LongData(schema::LongArray { data }))
+        Some(Items::Ints(list) | Items::Timestamps(list)) => {
+            cut(list.values, &lengths, |data| Data::LongData(schema::LongArray { data }))
         }
-        Some(Items::Floats(of)) => {
-            cut(of.values, &lengths, |data| Data::FloatData(schema::FloatArray { data }))
+        Some(Items::Floats(list)) => {
+            cut(list.values, &lengths, |data| Data::FloatData(schema::FloatArray { data }))
         }
-        Some(Items::Doubles(of)) => {
-            cut(of.values, &lengths, |data| Data::DoubleData(schema::DoubleArray { data }))
+        Some(Items::Doubles(list)) => {
+            cut(list.values, &lengths, |data| Data::DoubleData(schema::DoubleArray { data }))
         }
-        Some(Items::Strings(of)) => {
-            cut(of.values, &lengths, |data| Data::StringData(schema::StringArray { data }))
+        Some(Items::Strings(list)) => {
+            cut(list.values, &lengths, |data| Data::StringData(schema::StringArray { data }))
         }
         None => vec![ScalarField::default(); lengths.len()],
     }
@@ -218,15 +218,15 @@ fn arrays(v1::ArrayValues { lengths, items }: v1::ArrayValues) -> Vec<ScalarFiel
 fn vectors(vectors: v1::Vectors, count: usize) -> Vec<Bytes> {
     let packed = match vectors.data {
         Some(v1::vectors::Data::Packed(bytes)) => bytes,
-        Some(v1::vectors::Data::Floats(of)) => {
-            of.values.iter().flat_map(|value| value.to_le_bytes()).collect()
+        Some(v1::vectors::Data::Floats(list)) => {
+            list.values.iter().flat_map(|value| value.to_le_bytes()).collect()
         }
-        Some(v1::vectors::Data::Sparse(of)) => {
-            let pairs = of.indexes.iter().zip(&of.values);
+        Some(v1::vectors::Data::Sparse(list)) => {
+            let pairs = list.indexes.iter().zip(&list.values);
             let mut pairs = pairs.map(|(index, value)| [index.to_le_bytes(), value.to_le_bytes()]);
             let vector =
                 |len: &u32| pairs.by_ref().take(*len as usize).flatten().flatten().collect();
-            return of.lengths.iter().map(vector).collect();
+            return list.lengths.iter().map(vector).collect();
         }
         // No field stands for a column with several vectors a row.
         Some(v1::vectors::Data::Multi(_)) | None => Bytes::new(),

@@ -1,14 +1,15 @@
 //! `Search` and `HybridSearch`, from the request to the answer.
 
-use super::find::{self, Finder, Found};
+use super::find::{Finder, Found};
 use super::groups::Groups;
+use super::hybrid::ranked;
 use super::iterator::Page;
 use super::options::{self, Freshness, Window};
 use super::outputs::{self, Outputs};
-use super::part::{self, Around, Part};
 use super::query::Reader;
 use super::ranker::Ranker;
 use super::rows::IDS;
+use super::sub_search::{self, Around, SubSearch};
 use crate::context::Context;
 use crate::failure::{Failure, Outcome};
 use crate::pairs;
@@ -41,7 +42,8 @@ pub(crate) async fn search(cx: &Context, request: SearchRequest) -> Outcome<Sear
         guarantee_timestamp: request.guarantee_timestamp,
         is_iterator: pairs::is_set(&request.search_params, "iterator"),
     };
-    let finder = shape.finder(cx, &view, freshness);
+    let reader = Reader { cx, view: &view, options: freshness.options(cx, &view) };
+    let finder = shape.finder(&reader);
     // The rare ways are boxed, so that other searches do not carry their state.
     if let Some(SearchInput::Ids(keys)) = &request.search_input {
         part.queries = Box::pin(finder.queries_of(&part, keys, shape.within.clone())).await?;
@@ -50,7 +52,7 @@ pub(crate) async fn search(cx: &Context, request: SearchRequest) -> Outcome<Sear
         (Some(page), _) => {
             Box::pin(page.find(&finder, part)).await.map(|(found, at)| (found, Some(at)))?
         }
-        (None, Some(ranker)) => (Box::pin(ranked(&finder, vec![part], &ranker)).await?, None),
+        (None, Some(ranker)) => (Box::pin(ranked(finder, vec![part], &ranker)).await?, None),
         (None, None) => (finder.find(part).await?, None),
     };
     let results =
@@ -81,7 +83,8 @@ pub(crate) async fn hybrid_search(
         guarantee_timestamp: request.guarantee_timestamp,
         is_iterator: false,
     };
-    let found = ranked(&shape.finder(cx, &view, freshness), parts, &ranker).await?;
+    let reader = Reader { cx, view: &view, options: freshness.options(cx, &view) };
+    let found = ranked(shape.finder(&reader), parts, &ranker).await?;
     Ok(answer(cx, request.collection_name, shape.results(&view, found)?))
 }
 
@@ -89,18 +92,19 @@ pub(crate) async fn hybrid_search(
 fn plain(
     view: &View,
     request: &SearchRequest,
-) -> Outcome<(Shape, Part, Option<Ranker>, Option<Page>)> {
+) -> Outcome<(Shape, SubSearch, Option<Ranker>, Option<Page>)> {
     let params = &request.search_params[..];
     let mut shape = Shape::new(view, params, &request.output_fields, &request.partition_names)?;
     let around =
         Around { view, zone: &shape.outputs.zone, within: shape.within.clone(), fused: None };
-    let (mut part, page) = (Part::new(&around, request)?, Page::new(params)?);
+    let (mut part, page) = (SubSearch::new(&around, request)?, Page::new(params)?);
     let is_iterator = page.is_some() || pairs::is_set(params, "iterator");
     shape.check_groups(&part)?;
     if is_iterator && shape.groups.is_some() {
         return Err(Failure::invalid("Not allowed to do groupBy when doing iteration"));
     }
-    let Some(function) = request.function_score.as_ref().filter(|of| !of.functions.is_empty())
+    let Some(function) =
+        request.function_score.as_ref().filter(|score| !score.functions.is_empty())
     else {
         return Ok((shape, part, None, page));
     };
@@ -114,9 +118,9 @@ fn plain(
 }
 
 /// Reads a `HybridSearch`.
-fn hybrid(view: &View, request: &HybridSearchRequest) -> Outcome<(Shape, Vec<Part>, Ranker)> {
+fn hybrid(view: &View, request: &HybridSearchRequest) -> Outcome<(Shape, Vec<SubSearch>, Ranker)> {
     let params = &request.rank_params[..];
-    let mut shape = Shape::new(view, params, &request.output_fields, &request.partition_names)?;
+    let mut shape = Shape::new(view, params, &[], &request.partition_names)?;
     let window =
         Window::of(params)?.ok_or_else(|| Failure::invalid("limit not found in rank_params"))?;
     let around = Around {
@@ -128,31 +132,19 @@ fn hybrid(view: &View, request: &HybridSearchRequest) -> Outcome<(Shape, Vec<Par
     let parts = request
         .requests
         .iter()
-        .map(|part| Part::new(&around, part))
+        .map(|part| SubSearch::new(&around, part))
         .collect::<Outcome<Vec<_>>>()?;
     parts.iter().try_for_each(|part| shape.check_groups(part))?;
     if parts.iter().any(|part| part.queries.values.len() != parts[0].queries.values.len()) {
         return Err(Failure::invalid("sub search request nq should be the same"));
     }
     let scales = parts.iter().map(|part| part.scale).collect();
-    let ranker = shape
+    let mut ranker = shape
         .with_tenant(view, Ranker::new(request.function_score.as_ref(), params, scales, window)?);
+    // The columns that the ranker reads come first.
+    ranker.column_count = Some(shape.outputs.columns.len());
+    request.output_fields.iter().try_for_each(|name| shape.outputs.add(view, name.trim()))?;
     Ok((shape, parts, ranker))
-}
-
-/// Answers the searches in turn, and joins their hits.
-async fn ranked(finder: &Finder<'_>, parts: Vec<Part>, ranker: &Ranker) -> Outcome<Found> {
-    find::check_hit_count(parts.iter().map(|part| finder.hit_count(part)).sum())?;
-    let (mut answers, mut bytes) = (Vec::new(), 0);
-    for part in parts {
-        let decimals = part.decimals;
-        let mut found = finder.find(part).await?;
-        part::round(&mut found.hits.scores, decimals);
-        bytes += found.hits.bytes;
-        finder.reader.check_size(bytes)?;
-        answers.push(found);
-    }
-    ranker.rank(answers, finder.groups)
 }
 
 impl Shape {
@@ -166,10 +158,10 @@ impl Shape {
         options::check_params(view, params)?;
         let mut outputs = Outputs::new(view, fields, params)?;
         let groups = Groups::new(view, params, &mut outputs)?;
-        Ok(Self { outputs, groups, decimals: part::decimals(params)?, within })
+        Ok(Self { outputs, groups, decimals: sub_search::decimals(params)?, within })
     }
 
-    fn check_groups(&self, part: &Part) -> Outcome<()> {
+    fn check_groups(&self, part: &SubSearch) -> Outcome<()> {
         if self.groups.is_some() && part.radius.is_some() {
             return Err(Failure::invalid(
                 "Not allowed to do range-search when doing search-group-by",
@@ -185,13 +177,13 @@ impl Shape {
         ranker
     }
 
-    fn finder<'a>(&'a self, cx: &'a Context, view: &'a View, freshness: Freshness) -> Finder<'a> {
-        let reader = Reader { cx, view, options: freshness.options(cx, view) };
-        Finder { reader, outputs: &self.outputs, groups: self.groups.as_ref() }
+    fn finder<'a>(&'a self, reader: &'a Reader<'a>) -> Finder<'a> {
+        let Self { outputs, groups, .. } = self;
+        Finder { reader, outputs, columns: &outputs.columns, groups: groups.as_ref() }
     }
 
     fn results(&self, view: &View, Found { mut hits, counts }: Found) -> Outcome<SearchResultData> {
-        part::round(&mut hits.scores, self.decimals);
+        sub_search::round(&mut hits.scores, self.decimals);
         let groups =
             self.groups.as_ref().map(|groups| groups.values(view, &self.outputs, &hits.rows));
         let topks = Vec::from_iter(counts.into_iter().map(|count| count as i64));

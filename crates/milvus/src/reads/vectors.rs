@@ -18,7 +18,7 @@ use vicinal_types::limits::QUERIES_MAX;
 const PAIR_BYTES: usize = 8;
 
 /// The queries of one search.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub(super) struct Queries {
     /// Each is a vector or a text. An empty one finds nothing.
     pub(super) values: Vec<Bytes>,
@@ -73,7 +73,7 @@ pub(super) fn declared_element(field: &Field) -> ElementType {
     ];
     types
         .into_iter()
-        .find(|(of, _)| *of == field.data_type)
+        .find(|(kind, _)| *kind == field.data_type)
         .map_or(ElementType::F32, |(_, element)| element)
 }
 

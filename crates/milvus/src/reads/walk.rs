@@ -1,9 +1,9 @@
 //! The hits of one query, page by page and to any depth.
 
 use super::options::refusal;
-use super::part::Part;
 use super::query::Reader;
 use super::rows::Rows;
+use super::sub_search::SubSearch;
 use super::vectors;
 use crate::failure::{Failure, Outcome};
 use bytes::Bytes;
@@ -25,7 +25,7 @@ pub(super) struct Hits {
 
 pub(super) struct Walk<'a> {
     reader: &'a Reader<'a>,
-    part: &'a Part,
+    part: &'a SubSearch,
     /// All that its pages share.
     request: v1::SearchRequest,
     /// Where the next page begins. None after the last.
@@ -69,7 +69,7 @@ impl<'a> Walk<'a> {
     /// Starts at the hits that score `best` or worse.
     pub(super) fn new(
         reader: &'a Reader<'a>,
-        part: &'a Part,
+        part: &'a SubSearch,
         query: &Bytes,
         best: Option<f32>,
     ) -> Outcome<Self> {

@@ -4,7 +4,6 @@ use crate::notes::{Notes, column_of};
 use crate::pairs;
 use crate::proto::schema::{DataType, FieldSchema};
 use vicinal_api::v1;
-use vicinal_service::metric_out;
 use vicinal_types::Schema;
 
 pub(crate) struct Field {
@@ -37,7 +36,7 @@ impl Field {
     pub(super) fn new(field: &FieldSchema, notes: &Notes, schema: &Schema) -> Self {
         let column = column_of(field);
         let number = |key| pairs::get(&field.type_params, key)?.parse().ok();
-        let vector = schema.vectors().find(|(of, _)| of.name == column).map(|(_, kind)| kind);
+        let vector = schema.vectors().find(|(dense, _)| dense.name == column).map(|(_, kind)| kind);
         Self {
             id: field.field_id,
             name: field.name.clone(),
@@ -50,7 +49,7 @@ impl Field {
             dim: vector.map_or(0, |kind| kind.dim()),
             max_length: number("max_length"),
             max_capacity: number("max_capacity"),
-            metric: vector.map(|kind| metric_out(kind.metric())),
+            metric: vector.map(|kind| v1::Metric::from(kind.metric())),
             text_index: text_index(field, notes, schema),
             is_matched: pairs::is_set(&field.type_params, "enable_match"),
             schema: field.clone(),
@@ -69,12 +68,14 @@ impl Field {
 
 /// The text index that reads the field and nothing else, or the input that the field is made of.
 pub(super) fn text_index(field: &FieldSchema, notes: &Notes, schema: &Schema) -> Option<String> {
-    let function = notes.functions.iter().find(|of| of.output_field_names.contains(&field.name));
+    let function =
+        notes.functions.iter().find(|function| function.output_field_names.contains(&field.name));
     let input = match function {
         Some(function) => notes.field(function.input_field_names.first()?)?,
         None => field,
     };
     let column = column_of(input);
-    let index = schema.texts().iter().find(|of| of.columns.len() == 1 && of.reads(&column))?;
+    let index =
+        schema.texts().iter().find(|index| index.columns.len() == 1 && index.reads(&column))?;
     Some(index.name.clone())
 }

@@ -87,12 +87,12 @@ fn is_there(field: &FieldSchema, notes: &Notes, schema: &Schema) -> bool {
     if field.is_function_output {
         return text_index(field, notes, schema).is_some();
     }
-    let types = |of: &FieldSchema| {
+    let types = |field: &FieldSchema| {
         let alike =
             [(DataType::Text, DataType::VarChar), (DataType::Int8Vector, DataType::Float16Vector)];
         let plain = |kind| alike.iter().find(|pair| pair.0 == kind).map_or(kind, |pair| pair.1);
-        let item = (of.data_type() == DataType::Array).then(|| of.element_type());
-        (plain(of.data_type()), item)
+        let item = (field.data_type() == DataType::Array).then(|| field.element_type());
+        (plain(field.data_type()), item)
     };
     let column = schema.column(&column_of(field)).and_then(field_of);
     field.is_primary_key || column.is_some_and(|column| types(&column) == types(field))

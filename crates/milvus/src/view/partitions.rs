@@ -46,7 +46,12 @@ impl View {
             if partitions.iter().all(|partition| partition.is_loaded) {
                 return Ok(None);
             }
-            numbers.extend(partitions.iter().filter(|of| of.is_loaded).map(|of| of.number));
+            numbers.extend(
+                partitions
+                    .iter()
+                    .filter(|partition| partition.is_loaded)
+                    .map(|partition| partition.number),
+            );
         }
         Ok(self.within(&numbers))
     }
@@ -84,7 +89,7 @@ impl View {
 
     fn within(&self, numbers: &[i32]) -> Option<v1::Expression> {
         let node = |kind, operands| v1::Expression { kind: Some(kind), operands };
-        let operator = |of: FilterOperator| expression::Kind::Operator(of.into());
+        let operator = |operator: FilterOperator| expression::Kind::Operator(operator.into());
         let constant = |number: &i32| {
             let value =
                 v1::FilterValue { kind: Some(filter_value::Kind::IntValue((*number).into())) };

@@ -131,11 +131,11 @@ fn array_field<'a>(view: &'a View, asked: &FieldPartialUpdateOp) -> Outcome<&'a 
 /// Adding zero makes a negative zero positive, so that the two are equal.
 fn item(items: &Cells, at: usize) -> Item<'_> {
     match items {
-        Cells::Bools(of) => Item::Bits(of[at].into()),
-        Cells::Ints(of) | Cells::Timestamps(of) => Item::Bits(of[at].cast_unsigned()),
-        Cells::Floats(of) => Item::Bits((of[at] + 0.0).to_bits().into()),
-        Cells::Doubles(of) => Item::Bits((of[at] + 0.0).to_bits()),
-        Cells::Strings(of) | Cells::Json(of) => Item::Text(&of[at]),
+        Cells::Bools(items) => Item::Bits(items[at].into()),
+        Cells::Ints(items) | Cells::Timestamps(items) => Item::Bits(items[at].cast_unsigned()),
+        Cells::Floats(items) => Item::Bits((items[at] + 0.0).to_bits().into()),
+        Cells::Doubles(items) => Item::Bits((items[at] + 0.0).to_bits()),
+        Cells::Strings(items) | Cells::Json(items) => Item::Text(&items[at]),
         Cells::Arrays { .. }
         | Cells::FloatVectors { .. }
         | Cells::PackedVectors { .. }

@@ -55,7 +55,7 @@ impl Batch {
     fn ranges(&self, rows_max: usize) -> Vec<Range<usize>> {
         let (mut ranges, mut start, mut bytes) = (Vec::new(), 0, 0);
         for (row, key) in self.keys.iter().enumerate() {
-            let cells: usize = self.columns.iter().map(|of| of.cells.row_bytes(row)).sum();
+            let cells: usize = self.columns.iter().map(|column| column.cells.row_bytes(row)).sum();
             let row_bytes = cells + key.bytes();
             if row > start && (row - start == rows_max || bytes + row_bytes > WRITE_BYTES_MAX) {
                 ranges.push(start..row);
@@ -71,41 +71,41 @@ impl Batch {
 impl Keys {
     pub(super) fn of_message(ids: Option<v1::Ids>) -> Self {
         match ids.and_then(|ids| ids.kind) {
-            Some(Kind::Ints(of)) => Self::Ints(of.values),
-            Some(Kind::Strings(of)) => Self::Strings(of.values),
+            Some(Kind::Ints(ids)) => Self::Ints(ids.values),
+            Some(Kind::Strings(ids)) => Self::Strings(ids.values),
             None => Self::Ints(Vec::new()),
         }
     }
 
     pub(super) fn len(&self) -> usize {
         match self {
-            Self::Ints(of) => of.len(),
-            Self::Strings(of) => of.len(),
+            Self::Ints(ids) => ids.len(),
+            Self::Strings(ids) => ids.len(),
         }
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = Key<'_>> {
         (0..self.len()).map(move |row| match self {
-            Self::Ints(of) => Key::Int(of[row]),
-            Self::Strings(of) => Key::String(&of[row]),
+            Self::Ints(ids) => Key::Int(ids[row]),
+            Self::Strings(ids) => Key::String(&ids[row]),
         })
     }
 
     pub(super) fn pick(&self, rows: &[usize]) -> Self {
         match self {
-            Self::Ints(of) => Self::Ints(rows.iter().map(|row| of[*row]).collect()),
-            Self::Strings(of) => Self::Strings(rows.iter().map(|row| of[*row].clone()).collect()),
+            Self::Ints(ids) => Self::Ints(rows.iter().map(|row| ids[*row]).collect()),
+            Self::Strings(ids) => Self::Strings(rows.iter().map(|row| ids[*row].clone()).collect()),
         }
     }
 
     /// Puts other keys of the same type at some rows.
     pub(super) fn put(&mut self, rows: &[usize], other: Self) {
         match (self, other) {
-            (Self::Ints(of), Self::Ints(new)) => {
-                rows.iter().zip(new).for_each(|(row, key)| of[*row] = key)
+            (Self::Ints(ids), Self::Ints(new)) => {
+                rows.iter().zip(new).for_each(|(row, key)| ids[*row] = key)
             }
-            (Self::Strings(of), Self::Strings(new)) => {
-                rows.iter().zip(new).for_each(|(row, key)| of[*row] = key)
+            (Self::Strings(ids), Self::Strings(new)) => {
+                rows.iter().zip(new).for_each(|(row, key)| ids[*row] = key)
             }
             _ => unreachable!("a collection has keys of one type"),
         }
@@ -118,7 +118,7 @@ impl Keys {
 
     /// The last row of each key, in order.
     pub(super) fn last_places(&self) -> Vec<usize> {
-        if matches!(self, Self::Ints(of) if of.is_sorted_by(|a, b| a < b)) {
+        if matches!(self, Self::Ints(ids) if ids.is_sorted_by(|a, b| a < b)) {
             return (0..self.len()).collect();
         }
         let mut rows = Vec::from_iter(self.places().into_values());

@@ -50,15 +50,15 @@ impl Column {
     /// Reads a column of an answer. None for vectors, and for arrays without any item.
     pub(super) fn of_answer(column: v1::ColumnValues) -> Option<Self> {
         let cells = match column.values? {
-            Values::Bools(of) => Cells::Bools(of.values),
-            Values::Ints(of) => Cells::Ints(of.values),
-            Values::Floats(of) => Cells::Floats(of.values),
-            Values::Doubles(of) => Cells::Doubles(of.values),
-            Values::Strings(of) => Cells::Strings(of.values),
-            Values::Timestamps(of) => Cells::Timestamps(of.values),
-            Values::Json(of) => Cells::Json(of.values),
-            Values::Arrays(of) => {
-                Cells::arrays(items_in(of.items?), of.lengths.iter().map(|len| *len as usize))
+            Values::Bools(list) => Cells::Bools(list.values),
+            Values::Ints(list) => Cells::Ints(list.values),
+            Values::Floats(list) => Cells::Floats(list.values),
+            Values::Doubles(list) => Cells::Doubles(list.values),
+            Values::Strings(list) => Cells::Strings(list.values),
+            Values::Timestamps(list) => Cells::Timestamps(list.values),
+            Values::Json(list) => Cells::Json(list.values),
+            Values::Arrays(list) => {
+                Cells::arrays(items_in(list.items?), list.lengths.iter().map(|len| *len as usize))
             }
             Values::Vectors(_) => return None,
         };
@@ -97,15 +97,15 @@ impl Cells {
 
     pub(super) fn len(&self) -> usize {
         match self {
-            Self::Bools(of) => of.len(),
-            Self::Ints(of) | Self::Timestamps(of) => of.len(),
-            Self::Floats(of) => of.len(),
-            Self::Doubles(of) => of.len(),
-            Self::Strings(of) | Self::Json(of) => of.len(),
+            Self::Bools(list) => list.len(),
+            Self::Ints(list) | Self::Timestamps(list) => list.len(),
+            Self::Floats(list) => list.len(),
+            Self::Doubles(list) => list.len(),
+            Self::Strings(list) | Self::Json(list) => list.len(),
             Self::Arrays { offsets, .. } => offsets.len() - 1,
             Self::FloatVectors { dim, elements } => elements.len() / dim,
             Self::PackedVectors { vector_bytes, bytes } => bytes.len() / vector_bytes,
-            Self::Sparse(of) => of.len(),
+            Self::Sparse(list) => list.len(),
         }
     }
 
@@ -118,12 +118,12 @@ impl Cells {
             | Self::Floats(_)
             | Self::Doubles(_)
             | Self::Timestamps(_) => NUMBER_BYTES,
-            Self::Strings(of) | Self::Json(of) => NUMBER_BYTES + of[row].len(),
+            Self::Strings(list) | Self::Json(list) => NUMBER_BYTES + list[row].len(),
             Self::Arrays { items, offsets } => (offsets[row]..offsets[row + 1])
                 .fold(NUMBER_BYTES, |sum, item| sum + items.row_bytes(item)),
             Self::FloatVectors { dim, .. } => dim * size_of::<f32>(),
             Self::PackedVectors { vector_bytes, .. } => *vector_bytes,
-            Self::Sparse(of) => NUMBER_BYTES + of[row].len(),
+            Self::Sparse(list) => NUMBER_BYTES + list[row].len(),
         }
     }
 
@@ -138,14 +138,14 @@ impl Cells {
             Some(ScalarValue::Array(_)) | None => {}
         }
         match self {
-            Self::Bools(of) => Self::Bools(picked(of, places, &flag)),
-            Self::Ints(of) => Self::Ints(picked(of, places, &int)),
+            Self::Bools(list) => Self::Bools(picked(list, places, &flag)),
+            Self::Ints(list) => Self::Ints(picked(list, places, &int)),
             #[expect(clippy::cast_possible_truncation, reason = "the default of a 32-bit column")]
-            Self::Floats(of) => Self::Floats(picked(of, places, &(float as f32))),
-            Self::Doubles(of) => Self::Doubles(picked(of, places, &float)),
-            Self::Strings(of) => Self::Strings(picked(of, places, &text)),
-            Self::Timestamps(of) => Self::Timestamps(picked(of, places, &int)),
-            Self::Json(of) => Self::Json(picked(of, places, &text)),
+            Self::Floats(list) => Self::Floats(picked(list, places, &(float as f32))),
+            Self::Doubles(list) => Self::Doubles(picked(list, places, &float)),
+            Self::Strings(list) => Self::Strings(picked(list, places, &text)),
+            Self::Timestamps(list) => Self::Timestamps(picked(list, places, &int)),
+            Self::Json(list) => Self::Json(picked(list, places, &text)),
             Self::Arrays { items, offsets } => {
                 let ranges =
                     places.iter().map(|at| at.map_or(0..0, |at| offsets[at]..offsets[at + 1]));
@@ -159,20 +159,19 @@ impl Cells {
                 vector_bytes: *vector_bytes,
                 bytes: picked_runs(bytes, places, *vector_bytes).into(),
             },
-            Self::Sparse(of) => Self::Sparse(picked(of, places, &Bytes::new())),
+            Self::Sparse(list) => Self::Sparse(picked(list, places, &Bytes::new())),
         }
     }
 
     /// Adds single values of the same type. Says whether they had it.
     pub(super) fn append(&mut self, more: Self) -> bool {
         match (self, more) {
-            (Self::Bools(of), Self::Bools(more)) => of.extend(more),
-            (Self::Ints(of), Self::Ints(more)) | (Self::Timestamps(of), Self::Timestamps(more)) => {
-                of.extend(more)
-            }
-            (Self::Floats(of), Self::Floats(more)) => of.extend(more),
-            (Self::Doubles(of), Self::Doubles(more)) => of.extend(more),
-            (Self::Strings(of), Self::Strings(more)) => of.extend(more),
+            (Self::Bools(list), Self::Bools(more)) => list.extend(more),
+            (Self::Ints(list), Self::Ints(more))
+            | (Self::Timestamps(list), Self::Timestamps(more)) => list.extend(more),
+            (Self::Floats(list), Self::Floats(more)) => list.extend(more),
+            (Self::Doubles(list), Self::Doubles(more)) => list.extend(more),
+            (Self::Strings(list), Self::Strings(more)) => list.extend(more),
             _ => return false,
         }
         true
@@ -190,7 +189,7 @@ impl Cells {
             Self::Timestamps(values) => Values::Timestamps(v1::IntValues { values }),
             Self::Json(values) => Values::Json(v1::StringValues { values }),
             Self::Arrays { items, offsets } => Values::Arrays(v1::ArrayValues {
-                lengths: offsets.windows(2).map(|of| count(of[1] - of[0])).collect(),
+                lengths: offsets.windows(2).map(|ends| count(ends[1] - ends[0])).collect(),
                 items: items_out(items.into_values()),
             }),
             Self::FloatVectors { elements, .. } => {
@@ -209,7 +208,7 @@ impl Cells {
 /// The indexes and values of a sparse vector.
 pub(super) fn pairs(row: &[u8]) -> impl Iterator<Item = (u32, f32)> {
     let (halves, _) = row.as_chunks::<{ PAIR_BYTES / 2 }>();
-    halves.chunks_exact(2).map(|of| (u32::from_le_bytes(of[0]), f32::from_le_bytes(of[1])))
+    halves.chunks_exact(2).map(|pair| (u32::from_le_bytes(pair[0]), f32::from_le_bytes(pair[1])))
 }
 
 fn picked<T: Clone>(values: &[T], places: &[Option<usize>], filler: &T) -> Vec<T> {
@@ -229,23 +228,23 @@ fn picked_runs<T: Copy + Default>(values: &[T], places: &[Option<usize>], run: u
 
 fn items_in(items: Items) -> Cells {
     match items {
-        Items::Bools(of) => Cells::Bools(of.values),
-        Items::Ints(of) => Cells::Ints(of.values),
-        Items::Floats(of) => Cells::Floats(of.values),
-        Items::Doubles(of) => Cells::Doubles(of.values),
-        Items::Strings(of) => Cells::Strings(of.values),
-        Items::Timestamps(of) => Cells::Timestamps(of.values),
+        Items::Bools(list) => Cells::Bools(list.values),
+        Items::Ints(list) => Cells::Ints(list.values),
+        Items::Floats(list) => Cells::Floats(list.values),
+        Items::Doubles(list) => Cells::Doubles(list.values),
+        Items::Strings(list) => Cells::Strings(list.values),
+        Items::Timestamps(list) => Cells::Timestamps(list.values),
     }
 }
 
 fn items_out(values: Values) -> Option<Items> {
     match values {
-        Values::Bools(of) => Some(Items::Bools(of)),
-        Values::Ints(of) => Some(Items::Ints(of)),
-        Values::Floats(of) => Some(Items::Floats(of)),
-        Values::Doubles(of) => Some(Items::Doubles(of)),
-        Values::Strings(of) => Some(Items::Strings(of)),
-        Values::Timestamps(of) => Some(Items::Timestamps(of)),
+        Values::Bools(list) => Some(Items::Bools(list)),
+        Values::Ints(list) => Some(Items::Ints(list)),
+        Values::Floats(list) => Some(Items::Floats(list)),
+        Values::Doubles(list) => Some(Items::Doubles(list)),
+        Values::Strings(list) => Some(Items::Strings(list)),
+        Values::Timestamps(list) => Some(Items::Timestamps(list)),
         Values::Json(_) | Values::Arrays(_) | Values::Vectors(_) => None,
     }
 }

@@ -19,8 +19,8 @@ type Object<'a> = BTreeMap<String, &'a RawValue>;
 pub(super) fn read(field: Option<field_data::Field>) -> Outcome<Cells> {
     let documents = match field {
         Some(field_data::Field::Scalars(ScalarField {
-            data: Some(Data::JsonData(of)), ..
-        })) => of.data,
+            data: Some(Data::JsonData(json)), ..
+        })) => json.data,
         Some(field_data::Field::Scalars(ScalarField { data: None, .. })) | None => Vec::new(),
         Some(_) => {
             return Err(Failure::invalid(format!(

@@ -29,7 +29,7 @@ impl Given {
         rows: u32,
     ) -> Outcome<Self> {
         if rows == 0 || fields.is_empty() {
-            return Err(unexpected("num_rows should be greater than 0", ("invalid num_rows", 0)));
+            return Err(unexpected("num_rows should be greater than 0", "invalid num_rows", 0));
         }
         let mut given =
             Self { keys: None, columns: Vec::new(), rows: rows as usize, filler_bytes: 0 };
@@ -62,11 +62,11 @@ impl Given {
     ) -> Outcome<Column> {
         let valid = take_valid(&mut data);
         let cells = match data.field {
-            Some(field_data::Field::Vectors(of)) if field.is_vector() => {
-                vectors::read(field, Some(of))?
+            Some(field_data::Field::Vectors(sent)) if field.is_vector() => {
+                vectors::read(field, Some(sent))?
             }
-            Some(field_data::Field::Scalars(of)) if !field.is_vector() => {
-                scalars::read(field, of.data, || Zone::of(view, None))?
+            Some(field_data::Field::Scalars(sent)) if !field.is_vector() => {
+                scalars::read(field, sent.data, || Zone::of(view, None))?
             }
             // A field that is null in all rows may have no values at all.
             None if field.is_vector() => vectors::read(field, None)?,
@@ -113,14 +113,14 @@ impl Given {
         let (rows, len) = (self.rows, column.cells.len());
         if !valid.is_empty() && valid.len() != rows {
             let what = format!("the length of valid_data of field({name}) is wrong");
-            return Err(unexpected(what, (rows, valid.len())));
+            return Err(unexpected(what, rows, valid.len()));
         }
         let wanted = rows - valid.iter().filter(|is_valid| !**is_valid).count();
         if len != wanted {
             let what = format!(
                 "the num_rows ({len}) of field ({name}) is not equal to passed num_rows ({wanted})"
             );
-            return Err(unexpected(what, (wanted, len)));
+            return Err(unexpected(what, wanted, len));
         }
         if wanted == rows {
             return Ok(column);
@@ -200,7 +200,8 @@ fn is_embedded(view: &View, field: &Field) -> bool {
 fn is_widened(view: &View, field: &Field) -> bool {
     let mut columns = view.collection.spec.schema.vectors();
     field.data_type == DataType::Int8Vector
-        && columns.any(|(of, kind)| of.name == field.column && kind.element() != ElementType::I8)
+        && columns
+            .any(|(column, kind)| column.name == field.column && kind.element() != ElementType::I8)
 }
 
 /// What stands in for one null.
@@ -215,8 +216,12 @@ fn filler_bytes(field: &Field, default: Option<&ScalarValue>) -> usize {
 /// Newer clients say which rows have a value beside the values, and older ones beside the name.
 fn take_valid(data: &mut FieldData) -> Vec<bool> {
     std::mem::take(match &mut data.field {
-        Some(field_data::Field::Scalars(of)) if data.valid_data.is_empty() => &mut of.valid_data,
-        Some(field_data::Field::Vectors(of)) if data.valid_data.is_empty() => &mut of.valid_data,
+        Some(field_data::Field::Scalars(sent)) if data.valid_data.is_empty() => {
+            &mut sent.valid_data
+        }
+        Some(field_data::Field::Vectors(sent)) if data.valid_data.is_empty() => {
+            &mut sent.valid_data
+        }
         _ => &mut data.valid_data,
     })
 }
@@ -237,7 +242,7 @@ fn keys(field: &Field, cells: Cells) -> Outcome<Keys> {
     }
 }
 
-fn unexpected(what: impl Display, (expected, actual): (impl Display, usize)) -> Failure {
+fn unexpected(what: impl Display, expected: impl Display, actual: usize) -> Failure {
     let reason = format!("{what}: invalid parameter[expected={expected}][actual={actual}]");
     Failure::new(Code::Parameter, reason)
 }

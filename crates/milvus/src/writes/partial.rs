@@ -33,7 +33,8 @@ pub(super) async fn upsert(
     cx: &Context,
     view: &View,
     mut batch: Batch,
-    (partition, operations): (i32, &Operations),
+    partition: i32,
+    operations: &Operations,
 ) -> Outcome<Keys> {
     dynamic::check_undeclared(view, &batch.columns)?;
     batch.columns.retain(|column| !dynamic::is_empty(view, column));
@@ -41,7 +42,7 @@ pub(super) async fn upsert(
     let (mut writer, mut open) = (Writer::once(cx, view), Vec::from_iter(0..batch.keys.len()));
     let mut refusals = vec![0; open.len()];
     for round in 0.. {
-        let planned = plan((cx, view), (&batch, &open), operations, has_versions).await;
+        let planned = plan(cx, view, &batch, &open, operations, has_versions).await;
         let Round { updates, new_rows } = planned.map_err(|failure| writer.failed(failure))?;
         open.clear();
         if !new_rows.is_empty() {
@@ -72,19 +73,22 @@ pub(super) async fn upsert(
 
 /// Reads some rows of the request, and checks what is to be written.
 async fn plan(
-    (cx, view): (&Context, &View),
-    (batch, open): (&Batch, &[usize]),
+    cx: &Context,
+    view: &View,
+    batch: &Batch,
+    open: &[usize],
     operations: &Operations,
     has_versions: bool,
 ) -> Outcome<Round> {
     let is_merged =
         |name: &String| view.dynamic_column.as_ref() == Some(name) || operations.of(name).is_some();
-    let names = Vec::from_iter(batch.columns.iter().map(|of| of.name.clone()).filter(is_merged));
+    let names =
+        Vec::from_iter(batch.columns.iter().map(|column| column.name.clone()).filter(is_merged));
     // An update that only sets fields loses nothing, whatever has come before it.
     let (with_versions, mut round) = (has_versions && !names.is_empty(), Round::default());
     for rows in open.chunks(READ_ROWS_MAX) {
         let keys = batch.keys.pick(rows);
-        let (stored, versions) = read((cx, view), keys.clone(), &names, with_versions).await?;
+        let (stored, versions) = read(cx, view, keys.clone(), &names, with_versions).await?;
         let (places, mut old_rows, mut found) = (stored.keys.places(), Vec::new(), Vec::new());
         for (row, key) in rows.iter().zip(keys.iter()) {
             match places.get(&key) {
@@ -109,7 +113,8 @@ async fn plan(
 }
 
 async fn read(
-    (cx, view): (&Context, &View),
+    cx: &Context,
+    view: &View,
     keys: Keys,
     columns: &[String],
     with_versions: bool,

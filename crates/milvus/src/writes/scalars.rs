@@ -18,17 +18,17 @@ pub(super) fn read(
 ) -> Outcome<Cells> {
     match (field.data_type, data) {
         (DataType::Array, None) => arrays(field, ArrayArray::default()),
-        (DataType::Array, Some(Data::ArrayData(of))) => arrays(field, of),
-        (DataType::Json, Some(Data::JsonData(of))) => {
-            if let Some(long) = of.data.iter().find(|text| text.len() > JSON_BYTES_MAX) {
+        (DataType::Array, Some(Data::ArrayData(sent))) => arrays(field, sent),
+        (DataType::Json, Some(Data::JsonData(sent))) => {
+            if let Some(long) = sent.data.iter().find(|text| text.len() > JSON_BYTES_MAX) {
                 let what = format!("json field ({})", field.name);
                 return Err(long_json(&what, "json string", long.len()));
             }
-            documents(&field.name, &of.data).map(Cells::Json)
+            documents(&field.name, &sent.data).map(Cells::Json)
         }
-        (DataType::Timestamptz, Some(Data::StringData(of))) => {
+        (DataType::Timestamptz, Some(Data::StringData(sent))) => {
             let zone = zone()?;
-            of.data
+            sent.data
                 .iter()
                 .map(|text| zone.parse(text))
                 .collect::<Outcome<_>>()
@@ -92,22 +92,22 @@ fn singles(data_type: DataType, data: Option<Data>) -> Option<Cells> {
     use DataType as Of;
     Some(match (data_type, data) {
         (Of::Bool, None) => Cells::Bools(Vec::new()),
-        (Of::Bool, Some(Data::BoolData(of))) => Cells::Bools(of.data),
+        (Of::Bool, Some(Data::BoolData(sent))) => Cells::Bools(sent.data),
         (Of::Int8 | Of::Int16 | Of::Int32 | Of::Int64, None) => Cells::Ints(Vec::new()),
-        (Of::Int8 | Of::Int16 | Of::Int32, Some(Data::IntData(of))) => {
-            Cells::Ints(of.data.into_iter().map(i64::from).collect())
+        (Of::Int8 | Of::Int16 | Of::Int32, Some(Data::IntData(sent))) => {
+            Cells::Ints(sent.data.into_iter().map(i64::from).collect())
         }
-        (Of::Int64, Some(Data::LongData(of))) => Cells::Ints(of.data),
+        (Of::Int64, Some(Data::LongData(sent))) => Cells::Ints(sent.data),
         (Of::Float, None) => Cells::Floats(Vec::new()),
-        (Of::Float, Some(Data::FloatData(of))) => Cells::Floats(of.data),
+        (Of::Float, Some(Data::FloatData(sent))) => Cells::Floats(sent.data),
         (Of::Double, None) => Cells::Doubles(Vec::new()),
-        (Of::Double, Some(Data::DoubleData(of))) => Cells::Doubles(of.data),
+        (Of::Double, Some(Data::DoubleData(sent))) => Cells::Doubles(sent.data),
         (Of::VarChar | Of::Text | Of::String, None) => Cells::Strings(Vec::new()),
-        (Of::VarChar | Of::Text | Of::String, Some(Data::StringData(of))) => {
-            Cells::Strings(of.data)
+        (Of::VarChar | Of::Text | Of::String, Some(Data::StringData(sent))) => {
+            Cells::Strings(sent.data)
         }
         (Of::Timestamptz, None) => Cells::Timestamps(Vec::new()),
-        (Of::Timestamptz, Some(Data::TimestamptzData(of))) => Cells::Timestamps(of.data),
+        (Of::Timestamptz, Some(Data::TimestamptzData(sent))) => Cells::Timestamps(sent.data),
         (Of::Json, None) => Cells::Json(Vec::new()),
         _ => return None,
     })
@@ -159,10 +159,10 @@ fn too_long(field: &Field, cells: &Cells) -> Option<(usize, usize, usize)> {
 
 fn check_numbers(data_type: DataType, cells: &Cells) -> Outcome<()> {
     let (ints, min, max) = match (data_type, cells) {
-        (_, Cells::Floats(of)) => return check_finite(of),
-        (_, Cells::Doubles(of)) => return check_finite(of),
-        (DataType::Int8, Cells::Ints(of)) => (of, i8::MIN.into(), i8::MAX.into()),
-        (DataType::Int16, Cells::Ints(of)) => (of, i64::from(i16::MIN), i64::from(i16::MAX)),
+        (_, Cells::Floats(sent)) => return check_finite(sent),
+        (_, Cells::Doubles(sent)) => return check_finite(sent),
+        (DataType::Int8, Cells::Ints(sent)) => (sent, i8::MIN.into(), i8::MAX.into()),
+        (DataType::Int16, Cells::Ints(sent)) => (sent, i64::from(i16::MIN), i64::from(i16::MAX)),
         _ => return Ok(()),
     };
     let Some(at) = ints.iter().position(|int| !(min..=max).contains(int)) else { return Ok(()) };

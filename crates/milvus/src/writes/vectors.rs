@@ -12,9 +12,9 @@ pub(super) fn read(field: &Field, vectors: Option<VectorField>) -> Outcome<Cells
     let VectorField { dim, data, .. } = vectors.unwrap_or_default();
     match (field.data_type, data) {
         (DataType::SparseFloatVector, None) => Ok(Cells::Sparse(Vec::new())),
-        (DataType::SparseFloatVector, Some(Data::SparseFloatVector(of))) => {
-            of.contents.iter().try_for_each(|row| check_sparse(row))?;
-            Ok(Cells::Sparse(of.contents))
+        (DataType::SparseFloatVector, Some(Data::SparseFloatVector(sent))) => {
+            sent.contents.iter().try_for_each(|row| check_sparse(row))?;
+            Ok(Cells::Sparse(sent.contents))
         }
         (DataType::FloatVector, None) => {
             Ok(Cells::FloatVectors { dim: field.dim, elements: Vec::new() })
@@ -22,11 +22,11 @@ pub(super) fn read(field: &Field, vectors: Option<VectorField>) -> Outcome<Cells
         (_, None) => packed(field, dim, Bytes::new()),
         (
             DataType::FloatVector | DataType::Float16Vector | DataType::BFloat16Vector,
-            Some(Data::FloatVector(of)),
+            Some(Data::FloatVector(sent)),
         ) => {
-            check_finite(&of.data)?;
-            check_dim(field, "float", dim, (of.data.len(), field.dim))?;
-            Ok(Cells::FloatVectors { dim: field.dim, elements: of.data })
+            check_finite(&sent.data)?;
+            check_dim(field, "float", dim, sent.data.len(), field.dim)?;
+            Ok(Cells::FloatVectors { dim: field.dim, elements: sent.data })
         }
         (DataType::Float16Vector, Some(Data::Float16Vector(bytes))) => {
             check_halves(&bytes, "float16", 0x7c00)?;
@@ -62,12 +62,12 @@ pub(super) fn packed_bytes(field: &Field) -> usize {
 fn packed(field: &Field, dim: i64, bytes: Bytes) -> Outcome<Cells> {
     let kind = field.data_type.as_str_name().trim_end_matches("Vector").to_lowercase();
     let vector_bytes = packed_bytes(field);
-    check_dim(field, &kind, dim, (bytes.len(), vector_bytes))?;
+    check_dim(field, &kind, dim, bytes.len(), vector_bytes)?;
     Ok(Cells::PackedVectors { vector_bytes, bytes })
 }
 
 /// Checks the dimension that the request names, and that its floats or bytes are whole vectors.
-fn check_dim(field: &Field, kind: &str, dim: i64, (len, run): (usize, usize)) -> Outcome<()> {
+fn check_dim(field: &Field, kind: &str, dim: i64, len: usize, run: usize) -> Outcome<()> {
     let (name, own) = (&field.name, field.dim);
     let mut flaws = Vec::new();
     if !len.is_multiple_of(run) {

@@ -131,7 +131,8 @@ impl<'a> Writer<'a> {
         &mut self,
         Expecting { batch, versions }: Expecting,
     ) -> Outcome<Vec<usize>> {
-        let row_bytes: usize = self.view.fields.iter().map(|of| of.dim * size_of::<f32>()).sum();
+        let row_bytes: usize =
+            self.view.fields.iter().map(|field| field.dim * size_of::<f32>()).sum();
         let rows_max = (UPDATE_BYTES_MAX / row_bytes.max(1)).clamp(1, limits::WRITE_ROWS_MAX);
         let (mut changed, mut first) = (Vec::new(), 0);
         for v1::RowBatch { ids, columns } in batch.parts(rows_max) {
@@ -267,8 +268,8 @@ fn unknown(error: Error) -> Failure {
 
 fn count(ids: Option<&v1::Ids>) -> usize {
     match ids.and_then(|ids| ids.kind.as_ref()) {
-        Some(v1::ids::Kind::Ints(of)) => of.values.len(),
-        Some(v1::ids::Kind::Strings(of)) => of.values.len(),
+        Some(v1::ids::Kind::Ints(list)) => list.values.len(),
+        Some(v1::ids::Kind::Strings(list)) => list.values.len(),
         None => 0,
     }
 }

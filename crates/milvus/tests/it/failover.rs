@@ -61,7 +61,7 @@ async fn automatic_keys_lose_and_double_no_row_while_a_leader_is_killed() {
         .map(|at| tokio::spawn(write(clients[at].clone(), Arc::clone(&load), at == 2)));
     eventually("rows are written", async || load.next_serial.load(SeqCst) > 200).await;
     let shards = status().await.shards;
-    assert!(shards.iter().any(|of| of.collection == "c" && of.leader == 1), "{shards:?}");
+    assert!(shards.iter().any(|shard| shard.collection == "c" && shard.leader == 1), "{shards:?}");
     first.kill().unwrap();
     first.wait().unwrap();
     let before = load.next_serial.load(SeqCst);

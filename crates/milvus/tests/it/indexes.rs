@@ -88,16 +88,16 @@ async fn types_and_parameters_become_ours() {
     let asked = |kind, params| index("docs", "v", &[("index_type", kind), ("params", params)]);
     type Check = fn(&v1::IndexSpec) -> bool;
     let cases: [(_, _, _, Check); 6] = [
-        ("HNSW", r#"{"M": "2048", "efConstruction": 1}"#, IndexKind::Hnsw, |of| {
-            (of.m, of.ef_construction) == (256, 4)
+        ("HNSW", r#"{"M": "2048", "efConstruction": 1}"#, IndexKind::Hnsw, |index| {
+            (index.m, index.ef_construction) == (256, 4)
         }),
-        ("HNSW_SQ", "{}", IndexKind::Hnsw, |of| of.codes() == v1::IndexCodes::Sq8),
-        ("DISKANN", "{}", IndexKind::Hnsw, |of| of.layout() == v1::IndexLayout::Paged),
-        ("GPU_IVF_FLAT", r#"{"nlist": 7, "M": 0}"#, IndexKind::IvfFlat, |of| of.lists == 7),
-        ("IVF_PQ", r#"{"m": 2, "nbits": 8}"#, IndexKind::IvfPq, |of| {
-            (of.pq_subvectors, of.pq_bits) == (2, 8)
+        ("HNSW_SQ", "{}", IndexKind::Hnsw, |index| index.codes() == v1::IndexCodes::Sq8),
+        ("DISKANN", "{}", IndexKind::Hnsw, |index| index.layout() == v1::IndexLayout::Paged),
+        ("GPU_IVF_FLAT", r#"{"nlist": 7, "M": 0}"#, IndexKind::IvfFlat, |index| index.lists == 7),
+        ("IVF_PQ", r#"{"m": 2, "nbits": 8}"#, IndexKind::IvfPq, |index| {
+            (index.pq_subvectors, index.pq_bits) == (2, 8)
         }),
-        ("FLAT", "null", IndexKind::Flat, |of| of.codes() == v1::IndexCodes::None),
+        ("FLAT", "null", IndexKind::Flat, |index| index.codes() == v1::IndexCodes::None),
     ];
     for (kind, params, ours, check) in cases {
         client.done("CreateIndex", asked(kind, params)).await;
@@ -149,8 +149,9 @@ async fn scalars_and_paths_have_indexes_by_name() {
         .ok::<_, DescribeIndexResponse>("DescribeIndex", all_indexes())
         .await
         .index_descriptions;
-    let names =
-        Vec::from_iter(told.iter().map(|of| format!("{}:{}", of.field_name, of.index_name)));
+    let names = Vec::from_iter(
+        told.iter().map(|index| format!("{}:{}", index.field_name, index.index_name)),
+    );
     assert_eq!(names, ["v:v", "word:word", "meta:meta/a/0", "meta:meta/b", "free:$meta/free/c"]);
     assert_eq!(spec(&rig, "docs").await.columns[0].index(), v1::ColumnIndex::Sorted);
     client.fails("DropIndex", dropped(""), 702, "multiple indexes").await;

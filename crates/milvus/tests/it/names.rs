@@ -58,7 +58,7 @@ async fn alias_stands_for_its_collection_and_keeps_it() {
     let request = BatchDescribeCollectionRequest { collection_name, ..Default::default() };
     let told: BatchDescribeCollectionResponse = client.ok("BatchDescribeCollection", request).await;
     assert_eq!(
-        Vec::from_iter(told.responses.into_iter().map(|of| of.status.unwrap().code)),
+        Vec::from_iter(told.responses.into_iter().map(|answer| answer.status.unwrap().code)),
         [0, 100]
     );
 }

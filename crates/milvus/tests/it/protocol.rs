@@ -9,7 +9,11 @@ use vicinal_milvus::{Tier, rpcs};
 
 fn message(name: &str) -> DescriptorProto {
     let files = FileDescriptorSet::decode(DESCRIPTORS).unwrap().file;
-    files.into_iter().flat_map(|file| file.message_type).find(|of| of.name() == name).unwrap()
+    files
+        .into_iter()
+        .flat_map(|file| file.message_type)
+        .find(|message| message.name() == name)
+        .unwrap()
 }
 
 pub(crate) fn methods() -> Vec<MethodDescriptorProto> {
@@ -29,7 +33,7 @@ fn fields_have_the_numbers_of_milvus() {
     {
         let ours = message(name).field;
         let ours: BTreeSet<_> =
-            ours.iter().map(|of| format!("{}={}", of.name(), of.number())).collect();
+            ours.iter().map(|field| format!("{}={}", field.name(), field.number())).collect();
         assert_eq!(ours, fields.split(' ').map(str::to_owned).collect(), "{name}");
     }
 }
@@ -52,7 +56,9 @@ fn tiers_proto_and_gate_name_the_same_rpcs() {
 
 #[test]
 fn every_answer_has_its_status_where_the_door_puts_it() {
-    for method in methods().iter().filter(|of| !of.output_type().ends_with(".common.Status")) {
+    for method in
+        methods().iter().filter(|method| !method.output_type().ends_with(".common.Status"))
+    {
         let fields = message(method.output_type().rsplit('.').next().unwrap()).field;
         let status = fields.iter().find(|field| field.type_name().ends_with(".common.Status"));
         let expected = if method.name() == "GetComponentStates" { 3 } else { 1 };

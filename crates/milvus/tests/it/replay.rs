@@ -68,14 +68,15 @@ fn lasting(rpc: &str, answer: Bytes) -> String {
             format!("{status:?} {results:?} {scores:.3?}")
         }
         "DescribeCollection" => {
-            let of = DescribeCollectionResponse::decode(answer).unwrap();
-            format!("{:?}", (of.status, of.schema, of.consistency_level))
+            let described = DescribeCollectionResponse::decode(answer).unwrap();
+            format!("{:?}", (described.status, described.schema, described.consistency_level))
         }
         "DescribeIndex" => {
             let DescribeIndexResponse { status, index_descriptions } =
                 Message::decode(answer).unwrap();
-            let indexes =
-                index_descriptions.into_iter().map(|of| (of.index_name, of.field_name, of.params));
+            let indexes = index_descriptions
+                .into_iter()
+                .map(|index| (index.index_name, index.field_name, index.params));
             format!("{status:?} {:?}", Vec::from_iter(indexes))
         }
         // Other answers start with their status, or are one.

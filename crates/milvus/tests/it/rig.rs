@@ -94,7 +94,9 @@ impl Rig {
         for node in &nodes {
             eventually("the cluster is whole", async || {
                 let status = ClusterClient::new(node.native()).status(v1::StatusRequest {}).await;
-                status.is_ok_and(|of| of.get_ref().is_whole && of.get_ref().nodes.len() == 3)
+                status.is_ok_and(|status| {
+                    status.get_ref().is_whole && status.get_ref().nodes.len() == 3
+                })
             })
             .await;
         }

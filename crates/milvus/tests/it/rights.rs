@@ -84,8 +84,9 @@ async fn every_rpc_needs_its_right_on_its_collection() {
             assert_ne!(code(&ladder[0], name, Vec::new()).await, Code::Unauthenticated, "{name}");
             continue;
         }
-        let too_low =
-            ["read", "write", "manage", "admin"].iter().position(|of| *of == rpc.right().name());
+        let too_low = ["read", "write", "manage", "admin"]
+            .iter()
+            .position(|right| *right == rpc.right().name());
         for client in &ladder[..too_low.unwrap()] {
             let request = request.clone().unwrap_or_default();
             assert_eq!(code(client, name, request).await, Code::PermissionDenied, "{name}");

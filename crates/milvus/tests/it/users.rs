@@ -71,8 +71,13 @@ async fn may(client: &Client) -> [bool; 2] {
 async fn granted(admin: &Client, name: &str) -> Vec<String> {
     let request =
         SelectGrantRequest { entity: Some(GrantEntity { role: role(name), ..Default::default() }) };
-    let shown = |of: GrantEntity| {
-        format!("{} {}/{}", of.grantor.unwrap().privilege.unwrap().name, of.db_name, of.object_name)
+    let shown = |grant: GrantEntity| {
+        format!(
+            "{} {}/{}",
+            grant.grantor.unwrap().privilege.unwrap().name,
+            grant.db_name,
+            grant.object_name
+        )
     };
     admin
         .ok::<_, SelectGrantResponse>("SelectGrant", request)

@@ -19,7 +19,7 @@ pub(crate) fn longs(name: &str, data: impl IntoIterator<Item = i64>) -> FieldDat
 pub(crate) fn texts(name: &str, data: &[&str]) -> FieldData {
     scalars(
         name,
-        Data::StringData(StringArray { data: data.iter().map(|of| (*of).into()).collect() }),
+        Data::StringData(StringArray { data: data.iter().map(|text| (*text).into()).collect() }),
     )
 }
 
@@ -109,13 +109,13 @@ pub(crate) async fn stored(rig: &Rig, column: &str) -> String {
 
 fn cells(values: Values) -> Vec<String> {
     match values {
-        Values::Ints(of) | Values::Timestamps(of) => shown(&of.values),
-        Values::Strings(of) | Values::Json(of) => of.values,
+        Values::Ints(list) | Values::Timestamps(list) => shown(&list.values),
+        Values::Strings(list) | Values::Json(list) => list.values,
         Values::Arrays(v1::ArrayValues {
             lengths,
-            items: Some(v1::array_values::Items::Ints(of)),
+            items: Some(v1::array_values::Items::Ints(list)),
         }) => {
-            let mut items = of.values.into_iter();
+            let mut items = list.values.into_iter();
             lengths
                 .iter()
                 .map(|len| format!("{:?}", Vec::from_iter(items.by_ref().take(*len as usize))))

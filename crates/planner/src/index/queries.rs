@@ -55,11 +55,6 @@ impl QueryMix {
         (self.for_recall >= SEARCHES_MIN).then_some(mean as f32)
     }
 
-    /// Queries for each row that was written, if any was.
-    pub fn reads_per_write(&self) -> Option<f64> {
-        (self.written > 0).then(|| self.searches as f64 / self.written as f64)
-    }
-
     /// Queries per replaced row, which tells how long the work of indexing a row stays useful.
     /// `None` if no rows are replaced or too little is known.
     pub(crate) fn reads_per_replacement(&self) -> Option<f64> {
@@ -98,7 +93,7 @@ mod tests {
         };
         let mut mix = search;
         assert_eq!((mix.k(), mix.filtered_share(), mix.recall()), (USUAL_K, 0.0, None));
-        assert_eq!((mix.reads_per_write(), mix.reads_per_replacement()), (Some(10.0), None));
+        assert_eq!(mix.reads_per_replacement(), None);
         (1..10).for_each(|_| mix.add(&search));
         assert_eq!((mix.k(), mix.filtered_share(), mix.recall()), (30, 0.25, Some(0.99)));
         assert_eq!(mix.reads_per_replacement(), Some(20.0));

@@ -1,9 +1,5 @@
 //! The recall that searches are expected to have, and how sure that is.
 
-/// The confidence level of a recall's lower bound: the probability that the mean recall is not
-/// below it.
-pub const CONFIDENCE: f32 = 0.95;
-
 /// Standard deviations beyond which one value in twenty lies.
 const DEVIATIONS: f32 = 1.645;
 
@@ -24,7 +20,7 @@ pub(crate) const BELIEF_QUERIES: f32 = 64.0;
 pub struct Recall {
     /// The expected recall, 0 to 1.
     pub expected: f32,
-    /// The lower bound at [`CONFIDENCE`]; 0 if nothing was measured.
+    /// The lower bound at a confidence of 95 %; 0 if nothing was measured.
     pub at_least: f32,
     /// The evidence for both figures.
     pub grounds: Grounds,
@@ -50,7 +46,7 @@ pub enum Grounds {
 pub(crate) struct Missed {
     /// The expected fraction.
     pub(crate) likely: f32,
-    /// The upper bound at [`CONFIDENCE`].
+    /// The upper bound at a confidence of 95 %.
     pub(crate) most: f32,
 }
 

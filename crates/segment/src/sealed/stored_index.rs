@@ -7,7 +7,7 @@ use vicinal_types::{
 
 /// The parameters of an index, by their stored names.
 #[derive(Serialize, Deserialize)]
-#[serde(remote = "IndexSpec", default)]
+#[serde(remote = "IndexSpec", default = "IndexSpec::default")]
 pub struct StoredIndex {
     kind: IndexKind,
     engine: IndexEngine,
@@ -29,42 +29,4 @@ pub struct StoredIndex {
 /// Documents that do not use a later parameter stay as earlier releases wrote them.
 fn is_zero(number: &u32) -> bool {
     *number == 0
-}
-
-/// Defaults for parameters that a document omits.
-impl Default for StoredIndex {
-    fn default() -> Self {
-        let IndexSpec {
-            kind,
-            engine,
-            objective,
-            min_recall,
-            memory_budget,
-            codes,
-            layout,
-            m,
-            ef_construction,
-            lists,
-            pq_bits,
-            pq_subvectors,
-            flat_below_rows,
-            dimensions,
-        } = IndexSpec::default();
-        Self {
-            kind,
-            engine,
-            objective,
-            min_recall,
-            memory_budget,
-            codes,
-            layout,
-            m,
-            ef_construction,
-            lists,
-            pq_bits,
-            pq_subvectors,
-            flat_below_rows,
-            dimensions,
-        }
-    }
 }

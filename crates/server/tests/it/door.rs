@@ -1,6 +1,6 @@
 //! Invalid requests, with their codes and messages.
 
-use crate::serving::{DIM, TestServer, batch, docs, ids, nearest, packed, refused, vector};
+use crate::serving::{DIM, TestServer, batch, docs, ids, insert, nearest, packed, refused, vector};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use std::time::Duration;
@@ -9,10 +9,6 @@ use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::rows_client::RowsClient;
 use vicinal_api::v1::search_client::SearchClient;
-
-fn insert(rows: v1::RowBatch) -> v1::InsertRequest {
-    v1::InsertRequest { collection: "docs".to_owned(), rows: Some(rows), ..Default::default() }
-}
 
 /// One row whose vector is `values`.
 fn row_with(values: &[f32]) -> v1::InsertRequest {

@@ -1,7 +1,7 @@
 //! Maps: their sample, their colours, and the queries on them.
 
 use crate::cluster::TestCluster;
-use crate::serving::{TestServer, docs, ids, ints, nearest, packed, refused};
+use crate::serving::{TestServer, docs, filter, ids, ints, nearest, packed, refused};
 use tonic::{Code, Status};
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
@@ -30,10 +30,6 @@ impl TestServer {
         let address = self.running.grpc_addr().to_string();
         builder.retry(Retry::NEVER).connect(&address).await.expect("a connection")
     }
-}
-
-fn filter(text: &str) -> Option<v1::Filter> {
-    Some(v1::Filter { form: Some(v1::filter::Form::Text(text.into())), ..Default::default() })
 }
 
 fn points(bytes: &[u8]) -> Vec<[f32; 2]> {

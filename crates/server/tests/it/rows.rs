@@ -1,6 +1,6 @@
 //! Writing and reading rows, end to end.
 
-use crate::serving::{TestServer, batch, ids, ints, refused};
+use crate::serving::{TestServer, batch, count, ids, ints, refused};
 use tonic::Code;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
@@ -12,11 +12,6 @@ fn get(values: impl IntoIterator<Item = i64>, columns: &[&str]) -> v1::GetReques
         columns: columns.iter().map(|&name| name.to_owned()).collect(),
         ..Default::default()
     }
-}
-
-async fn count(server: &TestServer) -> u64 {
-    let request = v1::CountRequest { collection: "docs".to_owned(), ..Default::default() };
-    server.rows().count(request).await.expect("a count").into_inner().rows
 }
 
 #[tokio::test]

@@ -253,3 +253,16 @@ pub(crate) fn worded_docs() -> v1::CollectionSpec {
         ..docs("docs")
     }
 }
+
+pub(crate) fn filter(text: &str) -> Option<v1::Filter> {
+    Some(v1::Filter { form: Some(v1::filter::Form::Text(text.into())), ..Default::default() })
+}
+
+pub(crate) async fn count(server: &TestServer) -> u64 {
+    let request = v1::CountRequest { collection: "docs".to_owned(), ..Default::default() };
+    server.rows().count(request).await.expect("a count").into_inner().rows
+}
+
+pub(crate) fn insert(rows: v1::RowBatch) -> v1::InsertRequest {
+    v1::InsertRequest { collection: "docs".to_owned(), rows: Some(rows), ..Default::default() }
+}

@@ -1,6 +1,6 @@
 //! A collection with a shard key, through the API.
 
-use crate::serving::{TestServer, batch, ids, ints, nearest, refused, worded_docs};
+use crate::serving::{TestServer, batch, filter, ids, ints, nearest, refused, worded_docs};
 use tonic::Code;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
@@ -10,10 +10,6 @@ pub(crate) const TENANTS: i64 = 12;
 
 pub(crate) fn key(key: i64) -> Option<v1::Value> {
     Some(v1::Value { kind: Some(v1::value::Kind::IntValue(key)) })
-}
-
-pub(crate) fn filter(text: &str) -> Option<v1::Filter> {
-    Some(v1::Filter { form: Some(v1::filter::Form::Text(text.into())), ..Default::default() })
 }
 
 fn keys(keys: Option<v1::ColumnValues>) -> Vec<i64> {

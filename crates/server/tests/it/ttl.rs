@@ -1,6 +1,6 @@
 //! Rows that expire, end to end.
 
-use crate::serving::{TestServer, batch, docs, ids, ints, nearest};
+use crate::serving::{TestServer, batch, count, docs, ids, ints, nearest};
 use tonic::Code;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
@@ -40,11 +40,6 @@ async fn insert(server: &TestServer, rows: v1::RowBatch) -> v1::InsertResponse {
 async fn declare(server: &TestServer, ttl: Option<&str>) -> Result<Vec<v1::Change>, tonic::Status> {
     let request = v1::ApplyCollectionRequest { spec: Some(expiring(ttl)), ..Default::default() };
     Ok(server.collections().apply_collection(request).await?.into_inner().changes)
-}
-
-async fn count(server: &TestServer) -> u64 {
-    let request = v1::CountRequest { collection: "docs".to_owned(), ..Default::default() };
-    server.rows().count(request).await.expect("a count").into_inner().rows
 }
 
 #[tokio::test]

@@ -1,14 +1,9 @@
 //! Updates and conditional upserts, end to end: by ids, by filter, and with errors.
 
-use crate::serving::{TestServer, batch, ids};
+use crate::serving::{TestServer, batch, filter, ids};
 use tonic::Code;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
-
-fn filter(text: &str) -> Option<v1::Filter> {
-    let form = Some(v1::filter::Form::Text(text.to_owned()));
-    Some(v1::Filter { form, ..Default::default() })
-}
 
 fn years(values: Vec<i64>) -> v1::ColumnValues {
     let values = Some(Values::Ints(v1::IntValues { values }));

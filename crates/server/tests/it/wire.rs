@@ -1,6 +1,6 @@
 //! Compression of requests and answers.
 
-use crate::serving::{TestServer, batch, connect};
+use crate::serving::{TestServer, batch, connect, insert};
 use bytes::{BufMut as _, Bytes};
 use http_body_util::{BodyExt as _, Full};
 use prost::Message as _;
@@ -83,14 +83,6 @@ async fn texts(client: &Client) -> Rows {
         .column("word", each(|id| format!("word {id}")))
 }
 
-fn insert(rows: i64) -> v1::InsertRequest {
-    v1::InsertRequest {
-        collection: "docs".into(),
-        rows: Some(batch(0..rows)),
-        ..Default::default()
-    }
-}
-
 /// A compressed count of `docs`, with so many spaces in a field that the server does not know.
 fn padded(spaces: usize) -> Vec<u8> {
     let mut message =
@@ -153,7 +145,7 @@ async fn the_client_compresses_both_ways_on_request_also_in_streams() {
 async fn requests_may_use_gzip_or_zstd_and_others_are_told_so() {
     let server = TestServer::with_docs().await;
     for (encoding, rows, new) in [(Gzip, 10_000, 10_000), (Zstd, 20_000, 10_000)] {
-        let answer = server.rows().send_compressed(encoding).insert(insert(rows)).await;
+        let answer = server.rows().send_compressed(encoding).insert(insert(batch(0..rows))).await;
         assert_eq!(answer.expect("written").into_inner().inserted, new);
         let health = tonic_health::pb::health_client::HealthClient::new(server.channel.clone());
         let check = tonic_health::pb::HealthCheckRequest::default();

@@ -1,7 +1,6 @@
 //! Aggregations and their groups.
 
 use super::filter::filter_in;
-use super::scalar_columns::{nullable_in, value_out};
 use vicinal_api::v1;
 use vicinal_engine::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
 use vicinal_filter::TimeUnit;
@@ -19,7 +18,7 @@ pub(crate) fn aggregate_in(request: v1::AggregateRequest) -> Result<Aggregate> {
         )));
     }
     let group_column =
-        |of: v1::GroupColumn| Ok(GroupColumn { column: of.column, unit: unit_in(of.time_unit)? });
+        |by: v1::GroupColumn| Ok(GroupColumn { column: by.column, unit: unit_in(by.time_unit)? });
     let group_by = request.group_by.into_iter().map(group_column).collect::<Result<_>>()?;
     let order = match v1::GroupOrder::try_from(request.order) {
         Ok(v1::GroupOrder::Unspecified | v1::GroupOrder::Count) => GroupOrder::Count,
@@ -83,18 +82,20 @@ pub(crate) fn aggregated_out(answer: Aggregated) -> v1::AggregateResponse {
 /// Parses the groups that another node has sent.
 pub(crate) fn aggregated_in(answer: v1::AggregateResponse) -> Result<Aggregated> {
     let all = |values: Vec<v1::Value>| -> Result<Vec<_>> {
-        let values = values.into_iter().map(nullable_in).collect::<Result<_, _>>();
+        let values = values.into_iter().map(v1::Value::read_nullable).collect::<Result<_, _>>();
         values.map_err(|reason| Error::internal(format!("in the groups of another node, {reason}")))
     };
-    let group =
-        |of: v1::Group| Ok(Group { keys: all(of.keys)?, rows: of.rows, values: all(of.values)? });
+    let group = |group: v1::Group| {
+        Ok(Group { keys: all(group.keys)?, rows: group.rows, values: all(group.values)? })
+    };
     let groups = answer.groups.into_iter().map(group).collect::<Result<_>>()?;
     Ok(Aggregated { rows: answer.rows, group_count: answer.group_count, groups })
 }
 
 fn group_out(group: Group) -> v1::Group {
     let Group { keys, rows, values } = group;
-    let value = |value: Option<ScalarValue>| value.map_or(v1::Value { kind: None }, value_out);
+    let value =
+        |value: Option<ScalarValue>| value.map_or(v1::Value { kind: None }, v1::Value::from);
     let all = |values: Vec<_>| values.into_iter().map(value).collect();
     v1::Group { keys: all(keys), rows, values: all(values) }
 }

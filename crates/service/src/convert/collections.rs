@@ -1,17 +1,16 @@
 //! Collection declarations and descriptions.
 
 use super::choices::{forecast_out, profile_out, queries_out};
-use super::indexes::{index_in, index_out, or};
 use super::models::{embedding_in, embedding_out};
 use super::multi::{multi_column_in, multi_columns_out};
 use super::scalar_columns::{scalar_column_in, scalar_column_out};
 use super::scaling::{keep_scaling, scaling_in, scaling_out};
 use super::sparse::{sparse_column_in, sparse_columns_out};
 use super::texts::{texts_in, texts_out};
-use super::tiers::{tier_out, tiering_in};
-use super::vectors::{element_in, element_out, metric_in, metric_out};
+use super::tiers::tiering_in;
+use super::vectors::metric_in;
 use std::collections::BTreeMap;
-use vicinal_api::v1;
+use vicinal_api::{or, v1};
 use vicinal_engine::{
     Applied, Change, CollectionStats, Description, DeviceFigures, LogFigures, NodeStats,
     SegmentDescription, SegmentIndexDescription, SegmentState, ShardDescription, Space, Summary,
@@ -70,14 +69,15 @@ pub(crate) fn spec_in(
         columns.push(multi_column_in(id, column)?);
     }
     let texts = texts_in(spec.texts.unwrap_or_default(), ids)?;
-    let (scaling, id_type) = (spec.scaling.unwrap_or_default(), id_type_in(spec.id_type)?);
+    let scaling = spec.scaling.unwrap_or_default();
+    let id_type = v1::IdType::read(spec.id_type)?.unwrap_or(IdType::Int64);
     let schema = Schema::with_texts(id_type, columns, texts)?;
     let key = &scaling.shard_key;
     let spec = CollectionSpec {
         name: spec.name,
         schema: if key.is_empty() { schema } else { schema.with_shard_key(key)? },
         scaling: scaling_in(&scaling)?,
-        segments: segments_in(spec.segments.unwrap_or_default(), segments),
+        segments: spec.segments.unwrap_or_default().read(segments),
         indexes,
         ttl: spec.ttl.map(|v1::Ttl { column }| Ttl { column }),
         shards: spec.shards.max(1),
@@ -97,7 +97,7 @@ pub(crate) fn given_spec(spec: Option<v1::CollectionSpec>) -> Result<v1::Collect
 /// earlier releases have no way to name them.
 pub(crate) fn keep_left_out(spec: &mut v1::CollectionSpec, existing: &CollectionSpec) {
     spec.shards = or(spec.shards, existing.shards);
-    spec.tier = or(spec.tier, tier_out(existing.tiering).into());
+    spec.tier = or(spec.tier, v1::Tier::from(existing.tiering.tier).into());
     spec.far_above_bytes.get_or_insert(existing.tiering.far_above_bytes);
     spec.scaling = Some(keep_scaling(spec.scaling.take().unwrap_or_default(), existing));
     spec.texts = spec.texts.take().or_else(|| texts_out(&existing.schema));
@@ -106,14 +106,14 @@ pub(crate) fn keep_left_out(spec: &mut v1::CollectionSpec, existing: &Collection
     // More columns are refused later.
     for column in spec.vectors.iter_mut().take(limits::COLUMNS_MAX) {
         let known = existing.schema.column(&column.name);
-        column.any_metric = column.any_metric.or(known.map(|of| of.vector.any_metric));
+        column.any_metric = column.any_metric.or(known.map(|known| known.vector.any_metric));
         if let dimensions @ 1.. = existing.index(&column.name).dimensions {
             column.index.get_or_insert_default().dimensions.get_or_insert(dimensions);
         }
         column.embed = column.embed.take().or_else(|| known?.embed.as_deref().map(embedding_out));
     }
     for column in spec.columns.iter_mut().take(limits::COLUMNS_MAX) {
-        let is_far = |of: &Column| of.name == column.name && of.is_far;
+        let is_far = |known: &Column| known.name == column.name && known.is_far;
         column.far = column.far.or(Some(existing.schema.columns().iter().any(is_far)));
     }
 }
@@ -155,14 +155,14 @@ fn vector_column_in(
     vector: v1::VectorColumn,
     index: IndexSpec,
 ) -> Result<(Column, IndexSpec)> {
-    let element = element_in(vector.element)?.unwrap_or(ElementType::F32);
+    let element = v1::ElementType::read(vector.element)?.unwrap_or(ElementType::F32);
     let metric = metric_in(&vector.name, vector.metric)?;
     let kind = VectorType::new(vector.dimension, element, metric)?;
     let mut column = Column::vector(id, vector.name, kind);
     column.vector.nullable = vector.nullable;
     column.vector.any_metric = vector.any_metric.unwrap_or_default();
     column.embed = embedding_in(vector.embed);
-    Ok((column, index_in(vector.index.unwrap_or_default(), index)?))
+    Ok((column, vector.index.unwrap_or_default().read(index)?))
 }
 
 /// A declaration as a message.
@@ -171,9 +171,9 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         name: column.name.clone(),
         // Never saturates: a dimension is made from a u32.
         dimension: u32::try_from(kind.dim()).unwrap_or(u32::MAX),
-        element: element_out(kind.element()).into(),
-        metric: metric_out(kind.metric()).into(),
-        index: Some(index_out(spec.index(&column.name))),
+        element: v1::ElementType::from(kind.element()).into(),
+        metric: v1::Metric::from(kind.metric()).into(),
+        index: Some(spec.index(&column.name).into()),
         nullable: column.vector.nullable,
         any_metric: column.vector.any_metric.then_some(true),
         embed: column.embed.as_deref().map(embedding_out),
@@ -181,7 +181,7 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
     let default_vector = spec.schema.declared_default().map(|(column, _)| column.name.clone());
     v1::CollectionSpec {
         name: spec.name.clone(),
-        id_type: id_type_out(spec.schema.id_type()).into(),
+        id_type: v1::IdType::from(spec.schema.id_type()).into(),
         vectors: spec.schema.vectors().map(vector).collect(),
         columns: spec
             .schema
@@ -189,46 +189,18 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
             .filter(|(column, ..)| !column.has_listed_vectors())
             .map(|(column, scalar, _)| scalar_column_out(column, scalar))
             .collect(),
-        segments: Some(v1::SegmentLimits {
-            max_rows: spec.segments.max_rows,
-            max_bytes: spec.segments.max_bytes,
-            max_interval_s: spec.segments.max_interval_s,
-        }),
+        segments: Some(spec.segments.into()),
         ttl: spec.ttl.as_ref().map(|ttl| v1::Ttl { column: ttl.column.clone() }),
         default_vector: default_vector.unwrap_or_default(),
         shards: spec.shards,
         replicas: spec.replicas.unwrap_or(0),
         readers: spec.readers,
-        tier: tier_out(spec.tiering).into(),
+        tier: v1::Tier::from(spec.tiering.tier).into(),
         far_above_bytes: Some(spec.tiering.far_above_bytes),
         scaling: Some(scaling_out(spec)),
         texts: texts_out(&spec.schema),
         sparse: sparse_columns_out(&spec.schema),
         multi: multi_columns_out(&spec.schema),
-    }
-}
-
-fn segments_in(given: v1::SegmentLimits, default: SegmentLimits) -> SegmentLimits {
-    SegmentLimits {
-        max_rows: or(given.max_rows, default.max_rows),
-        max_bytes: or(given.max_bytes, default.max_bytes),
-        max_interval_s: or(given.max_interval_s, default.max_interval_s),
-    }
-}
-
-fn id_type_in(number: i32) -> Result<IdType> {
-    match v1::IdType::try_from(number) {
-        Ok(v1::IdType::Unspecified | v1::IdType::Int64) => Ok(IdType::Int64),
-        Ok(v1::IdType::String) => Ok(IdType::String),
-        Err(_) => Err(Error::invalid(format!("{number} is no IdType; use 0 to 2"))),
-    }
-}
-
-/// The type of ids in a message.
-pub fn id_type_out(id_type: IdType) -> v1::IdType {
-    match id_type {
-        IdType::Int64 => v1::IdType::Int64,
-        IdType::String => v1::IdType::String,
     }
 }
 
@@ -254,13 +226,7 @@ pub(crate) fn description_out(description: Description) -> v1::DescribeCollectio
         log_bytes: description.log_bytes,
         queries: Some(queries_out(&description.queries)),
         shards: description.shards.into_iter().map(shard_out).collect(),
-        tiering: None,
-        scaling: None,
-        index_dimensions: Vec::new(),
-        embeddings: Vec::new(),
-        texts: None,
-        sparse: None,
-        multi: None,
+        ..Default::default()
     }
 }
 

@@ -17,7 +17,8 @@ pub(crate) struct Digest(Option<u64>);
 impl Digest {
     /// Begins with the kind of a write.
     pub(crate) fn of(kind: &str, options: Option<&v1::WriteOptions>) -> Self {
-        Self(options.filter(|of| !of.request_id.is_empty()).map(|_| 0)).bytes(kind.as_bytes())
+        Self(options.filter(|options| !options.request_id.is_empty()).map(|_| 0))
+            .bytes(kind.as_bytes())
     }
 
     pub(crate) fn rows(self, rows: Option<&v1::RowBatch>) -> Self {
@@ -45,7 +46,9 @@ impl Digest {
     }
 
     pub(crate) fn message(self, message: Option<&impl Message>) -> Self {
-        message.filter(|_| self.0.is_some()).map_or(self, |of| self.bytes(&of.encode_to_vec()))
+        message
+            .filter(|_| self.0.is_some())
+            .map_or(self, |message| self.bytes(&message.encode_to_vec()))
     }
 
     pub(crate) fn texts(self, texts: &[String]) -> Self {
@@ -68,7 +71,8 @@ pub(crate) fn bind_id<Q: Message>(
     request: &mut Q,
     options_of: fn(&mut Q) -> &mut Option<v1::WriteOptions>,
 ) {
-    let has_id = |of: &mut v1::WriteOptions| of.request_id.len() == size_of::<RequestId>();
+    let has_id =
+        |options: &mut v1::WriteOptions| options.request_id.len() == size_of::<RequestId>();
     let Some(mut options) = options_of(request).take_if(has_id) else { return };
     let all = [&options.request_id, kind.as_bytes(), &request.encode_to_vec()].concat();
     options.request_id = xxh3_128(&all).to_le_bytes().to_vec();

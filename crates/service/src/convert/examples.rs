@@ -7,11 +7,11 @@ use vicinal_types::limits::EXAMPLES_MAX;
 use vicinal_types::{Column, Effort, ElementType, Error, Result, Schema, VectorInput};
 
 use super::multi::lists_in;
+use super::options::effort_in;
 use super::rows::{fetch_ids_in, ids_of};
-use super::search::{default_effort, effort_in, target};
 use super::sparse::sparse_vectors_in;
 use super::tenants::key_in;
-use super::vectors::{Parsed, Target};
+use super::vectors::{DenseColumn, Parsed};
 
 /// `params` are those of the request.
 pub(super) fn recommend_in(
@@ -23,7 +23,7 @@ pub(super) fn recommend_in(
     let usual = match column.sparse {
         Some(_) => Effort::Exact,
         None if column.multi.is_some() => Effort::DEFAULT,
-        None => default_effort(collection, target(collection, &column.name)?),
+        None => DenseColumn::of(collection, &column.name)?.default_effort(collection),
     };
     let examples = |given: Option<_>| examples_in(collection, column, given.unwrap_or_default());
     Ok(Recommend {
@@ -40,7 +40,8 @@ pub(super) fn recommend_in(
 /// Without a name, the vectors among the examples say which kind of column is meant. Ids alone
 /// mean a dense one, or else a sparse one, or else one with lists.
 fn column_of<'a>(schema: &'a Schema, asked: &v1::Recommend) -> Result<&'a Column> {
-    if let Some(column) = schema.column(&asked.column).filter(|of| of.has_listed_vectors()) {
+    if let Some(column) = schema.column(&asked.column).filter(|column| column.has_listed_vectors())
+    {
         return Ok(column);
     }
     let lacks_dense = schema.vectors().next().is_none();
@@ -71,7 +72,8 @@ fn examples_in(
     match (given.vectors, column.multi) {
         (None, _) => {}
         (lists, Some(kind)) => {
-            let target = Target { collection: &collection.spec.name, column: &column.name, kind };
+            let target =
+                DenseColumn { collection: &collection.spec.name, column: &column.name, kind };
             let (counts, vectors) = lists_in(target, lists)?;
             check_count(counts.len())?;
             all.extend(multi::split(&vectors, &counts, kind.dim()).map(Example::Dense));
@@ -83,12 +85,14 @@ fn examples_in(
             let vectors = sparse_vectors_in("the list of examples", &sparse, ElementType::F32)?;
             all.extend(vectors.into_iter().map(Example::Sparse));
         }
-        (Some(vectors), None) => all.extend(dense_in(target(collection, &column.name)?, vectors)?),
+        (Some(vectors), None) => {
+            all.extend(dense_in(DenseColumn::of(collection, &column.name)?, vectors)?)
+        }
     }
     Ok(all)
 }
 
-fn dense_in(target: Target<'_>, vectors: v1::Vectors) -> Result<Vec<Example>> {
+fn dense_in(target: DenseColumn<'_>, vectors: v1::Vectors) -> Result<Vec<Example>> {
     let (Parsed { input, elements }, dim) = (target.parse(vectors)?, target.kind.dim());
     if !elements.is_multiple_of(dim) {
         return Err(Error::invalid(format!(

@@ -1,7 +1,7 @@
 //! Converts search plans to messages.
 
 use super::collections::state_out;
-use super::search::recall_out;
+use super::hits::recall_out;
 use vicinal_api::v1;
 use vicinal_engine::{
     Analysis, Candidate, Cost, Explain, ExplainedSegment, Explanation, Placement, SearchPlan,
@@ -108,7 +108,7 @@ fn run_out(run: WayRun) -> v1::PlanRun {
 ///
 /// # Errors
 /// `Invalid` if the request asks to run a batch.
-pub(crate) fn explain_in(request: &v1::ExplainRequest) -> Result<Explain> {
+pub(super) fn explain_in(request: &v1::ExplainRequest) -> Result<Explain> {
     match (request.batch_queries, request.compare_rounds, request.analyze) {
         (0 | 1, 0, false) => Ok(Explain::Plan),
         (0 | 1, 0, true) => Ok(Explain::Analyze),
@@ -171,12 +171,6 @@ pub(super) fn micros(nanos: u64) -> f64 {
 
 pub(super) fn small(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
-}
-
-/// The search that is to be explained.
-pub(crate) fn searched_in(request: &v1::ExplainRequest) -> Result<&v1::SearchRequest> {
-    let search = request.search.as_ref();
-    search.ok_or_else(|| Error::invalid("there is nothing to explain; set `search`"))
 }
 
 /// Where a search runs, and on how many threads.

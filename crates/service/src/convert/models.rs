@@ -17,12 +17,3 @@ pub(super) fn embedding_out(embed: &Embedding) -> v1::Embedding {
     let (query_prefix, row_prefix) = (Some(query_prefix), Some(row_prefix));
     v1::Embedding { model, from, own_name, query_prefix, row_prefix, fingerprint }
 }
-
-/// The columns of a declaration that have a model.
-pub(crate) fn embeddings_of(spec: &v1::CollectionSpec) -> Vec<v1::EmbeddedColumn> {
-    let embedded = |column: &v1::VectorColumn| v1::EmbeddedColumn {
-        column: column.name.clone(),
-        embed: column.embed.clone(),
-    };
-    spec.vectors.iter().filter(|column| column.embed.is_some()).map(embedded).collect()
-}

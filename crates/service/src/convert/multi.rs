@@ -11,10 +11,10 @@ use vicinal_types::{
 };
 
 use super::scalars::{nulls_in, nulls_out};
-use super::vectors::{Parsed, Target, element_in, element_out, metric_in, metric_out};
+use super::vectors::{DenseColumn, Parsed, metric_in};
 
 pub(super) fn multi_column_in(id: ColumnId, column: v1::MultiColumn) -> Result<Column> {
-    let element = element_in(column.element)?.unwrap_or(ElementType::F32);
+    let element = v1::ElementType::read(column.element)?.unwrap_or(ElementType::F32);
     let kind = VectorType::new(column.dimension, element, metric_in(&column.name, column.metric)?)?;
     Ok(Column::multi(id, column.name, kind, column.nullable))
 }
@@ -31,8 +31,8 @@ pub(super) fn multi_columns_out(schema: &Schema) -> Option<v1::MultiColumns> {
         Some(v1::MultiColumn {
             name: column.name.clone(),
             dimension: u32::try_from(kind.dim()).expect("a dimension is made from a u32"),
-            element: element_out(kind.element()).into(),
-            metric: metric_out(kind.metric()).into(),
+            element: v1::ElementType::from(kind.element()).into(),
+            metric: v1::Metric::from(kind.metric()).into(),
             nullable,
         })
     }));
@@ -41,7 +41,7 @@ pub(super) fn multi_columns_out(schema: &Schema) -> Option<v1::MultiColumns> {
 
 /// Parses the values of such a column in a write.
 pub(super) fn multi_values_in(
-    target: Target<'_>,
+    target: DenseColumn<'_>,
     rows: usize,
     given: v1::ColumnValues,
 ) -> Result<ArrayRef> {
@@ -66,11 +66,12 @@ pub(super) fn are_lists(vectors: Option<&v1::Vectors>) -> bool {
 /// One stage for each list of vectors.
 pub(super) fn multi_queries_in(
     collection: &Collection,
-    (column, vectors): (&str, Option<v1::Vectors>),
+    column: &str,
+    vectors: Option<v1::Vectors>,
     effort: Effort,
 ) -> Result<Vec<StageKind>> {
     let (column, kind) = collection.spec.schema.multi_column(column)?;
-    let target = Target { collection: &collection.spec.name, column: &column.name, kind };
+    let target = DenseColumn { collection: &collection.spec.name, column: &column.name, kind };
     let (counts, all) = lists_in(target, vectors)?;
     if counts.len() > QUERIES_MAX {
         return Err(Error::invalid(format!(
@@ -85,16 +86,16 @@ pub(super) fn multi_queries_in(
 /// The values of such a column, and its null bitmap.
 pub(super) fn multi_values_out(array: &ArrayRef, kind: VectorType) -> (Values, Vec<u8>) {
     let lists = || (0..array.len()).map(|row| multi::list(array, row, kind));
-    let counts = lists().map(|of| u32::try_from(of.count(kind)).expect("offsets have 32 bits"));
+    let counts = lists().map(|list| u32::try_from(list.count(kind)).expect("offsets have 32 bits"));
     let packed = Vec::from_iter(lists().map(|list| list.vectors)).concat().into();
     let all = v1::MultiVectors { counts: counts.collect(), packed, floats: Vec::new() };
-    let element = element_out(kind.element()).into();
+    let element = v1::ElementType::from(kind.element()).into();
     (Values::Vectors(v1::Vectors { data: Some(Data::Multi(all)), element }), nulls_out(array))
 }
 
 /// The count of each list, and just so many vectors.
 pub(super) fn lists_in(
-    target: Target<'_>,
+    target: DenseColumn<'_>,
     given: Option<v1::Vectors>,
 ) -> Result<(Vec<u32>, VectorInput)> {
     let refuse = |what: &str| Err(Error::invalid(format!("{} {what}", target.name())));
@@ -108,7 +109,8 @@ pub(super) fn lists_in(
         (false, false) => return refuse("got both `packed` and `floats`; set one of them"),
     };
     let Parsed { input, elements } = target.parse(v1::Vectors { data: Some(data), element })?;
-    let (count, dim) = (counts.iter().map(|of| *of as usize).sum::<usize>(), target.kind.dim());
+    let (count, dim) =
+        (counts.iter().map(|count| *count as usize).sum::<usize>(), target.kind.dim());
     if count.checked_mul(dim) == Some(elements) {
         Ok((counts, input))
     } else if count > 0 && elements.is_multiple_of(count) {

@@ -1,9 +1,9 @@
 //! Options of reads and writes.
 
-use vicinal_api::v1;
+use vicinal_api::v1::{self, search_params::EffortKind};
 use vicinal_config::Balance;
 use vicinal_engine::Consistency as Level;
-use vicinal_types::{Consistency, Error, GroupId, RequestId, Result};
+use vicinal_types::{Consistency, Effort, Error, GroupId, RequestId, Result};
 
 /// The request id, if the caller chose one.
 pub(crate) fn request_id_in(options: Option<&v1::WriteOptions>) -> Result<Option<RequestId>> {
@@ -67,4 +67,15 @@ pub(crate) fn balance_out(balance: Balance) -> v1::Balance {
 /// Whether the caller accepts an answer without damaged segments and unreachable shards.
 pub(crate) fn partial_ok_in(options: Option<&v1::ReadOptions>) -> bool {
     options.is_some_and(|options| options.partial_ok)
+}
+
+/// Parses how hard to search.
+pub(super) fn effort_in(params: v1::SearchParams, default: Effort) -> Result<Effort> {
+    let effort = match params.effort_kind {
+        Some(EffortKind::Effort(candidates)) => Effort::Candidates(candidates as usize),
+        Some(EffortKind::MinRecall(recall)) => Effort::MinRecall(recall),
+        Some(EffortKind::Exact(true)) => Effort::Exact,
+        Some(EffortKind::Exact(false)) | None => default,
+    };
+    effort.check()
 }

@@ -4,7 +4,7 @@ use super::filter_in;
 use super::multi::{multi_values_in, multi_values_out};
 use super::scalars::{kind_of, null_vectors_in, null_vectors_out, scalars_in, scalars_out};
 use super::sparse::{sparse_values_in, sparse_values_out};
-use super::vectors::{Target, vectors_out};
+use super::vectors::{DenseColumn, vectors_out};
 use arrow_array::ArrayRef;
 use std::collections::BTreeSet;
 use vicinal_api::v1;
@@ -118,7 +118,7 @@ fn column_in(
             }
             let nulls = null_vectors_in(name, rows, &values.nulls)?;
             given.null_vectors.extend(nulls.map(|nulls| (column.id, nulls)));
-            let target = Target { collection: &collection.spec.name, column: name, kind };
+            let target = DenseColumn { collection: &collection.spec.name, column: name, kind };
             given.vectors.push((column.id, target.parse_rows(vectors, rows)?));
         }
         ColumnType::Scalar { scalar, nullable: _ } => {
@@ -126,7 +126,7 @@ fn column_in(
                 Some(element) => sparse_values_in(element, rows, values)?,
                 None if let Some(kind) = column.multi => {
                     let (collection, column) = (&collection.spec.name, &column.name);
-                    multi_values_in(Target { collection, column, kind }, rows, values)?
+                    multi_values_in(DenseColumn { collection, column, kind }, rows, values)?
                 }
                 None => scalars_in(&column.name, scalar, rows, values.values, &values.nulls)?,
             };
@@ -163,7 +163,7 @@ pub(crate) fn rows_out(collection: &Collection, rows: RowBatch) -> Result<v1::Ro
         let nulls = nulls.map_or_else(Vec::new, |(_, nulls)| null_vectors_out(nulls));
         columns.push(v1::ColumnValues { name: column.name.clone(), values, nulls });
     }
-    Ok(v1::RowBatch { ids: Some(ids_out(ids)), columns })
+    Ok(v1::RowBatch { ids: Some(v1::Ids::from(ids)), columns })
 }
 
 /// Parses the ids of a write.
@@ -176,7 +176,7 @@ pub(crate) fn fetch_ids_in(collection: &Collection, ids: Option<v1::Ids>) -> Res
     ids_in(collection, ids, limits::FETCH_ROWS_MAX, "one get")
 }
 
-fn ids_in(collection: &Collection, ids: Option<v1::Ids>, max: usize, of: &str) -> Result<Ids> {
+fn ids_in(collection: &Collection, ids: Option<v1::Ids>, max: usize, what: &str) -> Result<Ids> {
     let kind = ids.and_then(|ids| ids.kind);
     let kind =
         kind.ok_or_else(|| Error::invalid("there are no ids; set `ids.ints` or `ids.strings`"))?;
@@ -186,7 +186,7 @@ fn ids_in(collection: &Collection, ids: Option<v1::Ids>, max: usize, of: &str) -
     };
     let count = ids.len();
     if count == 0 || count > max {
-        return Err(Error::invalid(format!("{count} ids are not the 1 to {max} of {of}")));
+        return Err(Error::invalid(format!("{count} ids are not the 1 to {max} of {what}")));
     }
     let given = match ids {
         Ids::Int(_) => IdType::Int64,
@@ -200,14 +200,6 @@ fn ids_in(collection: &Collection, ids: Option<v1::Ids>, max: usize, of: &str) -
         )));
     }
     Ok(ids)
-}
-
-pub(crate) fn ids_out(ids: Ids) -> v1::Ids {
-    let kind = match ids {
-        Ids::Int(values) => v1::ids::Kind::Ints(v1::IntIds { values }),
-        Ids::Str(values) => v1::ids::Kind::Strings(v1::StringIds { values }),
-    };
-    v1::Ids { kind: Some(kind) }
 }
 
 /// The positions of a write in the shards that it touched.

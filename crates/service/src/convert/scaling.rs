@@ -1,25 +1,15 @@
 //! The shard key, the splits and the replication of a declaration.
 
-use super::indexes::or;
-use vicinal_api::v1;
-use vicinal_types::{CollectionSpec, Error, Replication, Result, Scaling};
+use vicinal_api::{or, v1};
+use vicinal_types::{CollectionSpec, Result, Scaling};
 
 /// Parses all but the shard key, which belongs to the schema.
 pub(super) fn scaling_in(given: &v1::Scaling) -> Result<Scaling> {
-    let replication = match v1::Replication::try_from(given.replication) {
-        Ok(v1::Replication::Unspecified | v1::Replication::Quorum) => Replication::Quorum,
-        Ok(v1::Replication::Sync) => Replication::Sync,
-        Ok(v1::Replication::Async) => Replication::Async,
-        Err(_) => {
-            let number = given.replication;
-            return Err(Error::invalid(format!("{number} is no Replication; use 0 to 3")));
-        }
-    };
     let default = Scaling::default();
     Ok(Scaling {
         auto_split: given.auto_split.unwrap_or(default.auto_split),
         split_above_bytes: or(given.split_above_bytes, default.split_above_bytes),
-        replication,
+        replication: v1::Replication::read(given.replication)?.unwrap_or_default(),
         sync_wait_ms: or(given.sync_wait_ms, default.sync_wait_ms),
         sync_strict: given.sync_strict.unwrap_or(default.sync_strict),
     })
@@ -27,15 +17,11 @@ pub(super) fn scaling_in(given: &v1::Scaling) -> Result<Scaling> {
 
 /// The settings as a message, with every field set.
 pub(super) fn scaling_out(CollectionSpec { schema, scaling, .. }: &CollectionSpec) -> v1::Scaling {
-    let named =
-        [(Replication::Sync, v1::Replication::Sync), (Replication::Async, v1::Replication::Async)];
-    let replication = named.into_iter().find(|(mode, _)| *mode == scaling.replication);
-    let replication = replication.map_or(v1::Replication::Quorum, |(_, sent)| sent);
     v1::Scaling {
         shard_key: schema.shard_key().map(|key| key.name.clone()).unwrap_or_default(),
         auto_split: Some(scaling.auto_split),
         split_above_bytes: scaling.split_above_bytes,
-        replication: replication.into(),
+        replication: v1::Replication::from(scaling.replication).into(),
         sync_wait_ms: scaling.sync_wait_ms,
         sync_strict: Some(scaling.sync_strict),
     }

@@ -85,21 +85,21 @@ pub(crate) fn deleted_out(deleted: &Deleted) -> v1::DeleteSnapshotResponse {
 }
 
 fn snapshot_out(manifest: Manifest) -> v1::Snapshot {
-    let of = |of: vicinal_snapshots::ManifestCollection| v1::SnapshotCollection {
-        files: of.files.len() as u64,
-        bytes: of.bytes(),
-        database: of.collection.database,
-        collection: of.collection.spec.name,
-        rows: of.collection.rows,
-        aliases: of.collection.aliases,
-        shards: of.collection.spec.shards,
+    let collection_out = |stored: vicinal_snapshots::ManifestCollection| v1::SnapshotCollection {
+        files: stored.files.len() as u64,
+        bytes: stored.bytes(),
+        database: stored.collection.database,
+        collection: stored.collection.spec.name,
+        rows: stored.collection.rows,
+        aliases: stored.collection.aliases,
+        shards: stored.collection.spec.shards,
     };
     v1::Snapshot {
         id: manifest.id.to_string(),
         label: manifest.label,
         created_us: i64::try_from(manifest.created_us).unwrap_or(i64::MAX),
         server_version: manifest.server_version,
-        collections: manifest.collections.into_iter().map(of).collect(),
+        collections: manifest.collections.into_iter().map(collection_out).collect(),
         ..v1::Snapshot::default()
     }
 }

@@ -8,10 +8,9 @@ use vicinal_engine::{SparseVector, sparse};
 use vicinal_types::{Column, ColumnId, ElementType, Error, Result, Schema};
 
 use super::scalars::{nulls_in, nulls_out};
-use super::vectors::{element_in, element_out};
 
 pub(super) fn sparse_column_in(id: ColumnId, column: v1::SparseColumn) -> Result<Column> {
-    let element = element_in(column.element)?.unwrap_or(ElementType::F32);
+    let element = v1::ElementType::read(column.element)?.unwrap_or(ElementType::F32);
     if ![ElementType::F32, ElementType::F16].contains(&element) {
         return Err(Error::invalid(format!(
             "a sparse column cannot have {element} values; use f32 or f16"
@@ -24,7 +23,7 @@ pub(super) fn sparse_column_in(id: ColumnId, column: v1::SparseColumn) -> Result
 pub(super) fn sparse_columns_out(schema: &Schema) -> Option<v1::SparseColumns> {
     let columns = Vec::from_iter(schema.scalars().filter_map(|(column, _, nullable)| {
         Some(v1::SparseColumn {
-            element: element_out(column.sparse?).into(),
+            element: v1::ElementType::from(column.sparse?).into(),
             name: column.name.clone(),
             nullable,
         })

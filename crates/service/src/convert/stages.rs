@@ -9,24 +9,25 @@ use vicinal_engine::{
 use vicinal_types::Result;
 
 use super::explain::{micros, placement_out, small};
-use super::search::{batch_out, recall_out};
+use super::hits::{found_out, recall_out};
+use super::inquiry::Found;
 
-/// The answer as that of a batch, and the cursor of its next page.
+/// The hits of trees, with the scores of their stages and their highlights.
 pub(crate) fn trees_out(
     collection: &Collection,
     answer: TreeAnswer,
     took: Duration,
-) -> Result<(v1::SearchBatchResponse, Vec<u8>)> {
-    let TreeAnswer { mut found, stages, highlights, reply, .. } = answer;
-    let next = found.results.first_mut().and_then(|hits| hits.next.take());
-    let mut batch = v1::SearchBatchResponse { round: reply, ..batch_out(collection, found, took)? };
-    for (hits, stages) in batch.results.iter_mut().zip(stages) {
+) -> Result<Found> {
+    let TreeAnswer { found, stages, highlights, reply, .. } = answer;
+    let mut found = found_out(collection, found, took)?;
+    found.batch.round = reply;
+    for (hits, stages) in found.batch.results.iter_mut().zip(stages) {
         hits.stages = stages.into_iter().map(scores_out).collect();
     }
-    for (hits, highlights) in batch.results.iter_mut().zip(highlights) {
+    for (hits, highlights) in found.batch.results.iter_mut().zip(highlights) {
         hits.highlights = highlights.into_iter().map(highlight_out).collect();
     }
-    Ok((batch, next.unwrap_or_default()))
+    Ok(found)
 }
 
 /// The plans of a tree. `took` is its time if it was run.

@@ -68,9 +68,5 @@ pub(crate) fn list_tenants_in(request: &v1::ListTenantsRequest) -> Result<ListTe
 }
 
 pub(crate) fn tenant_out(Tenant { key, rows, bytes, shard }: Tenant) -> v1::Tenant {
-    let kind = Some(match key {
-        TenantKey::Int(key) => Kind::IntValue(key),
-        TenantKey::Str(key) => Kind::StringValue(key),
-    });
-    v1::Tenant { key: Some(v1::Value { kind }), rows, bytes, shard: shard.0 }
+    v1::Tenant { key: Some(key.into()), rows, bytes, shard: shard.0 }
 }

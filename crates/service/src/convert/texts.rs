@@ -60,7 +60,7 @@ pub(super) fn texts_out(schema: &Schema) -> Option<v1::TextIndexes> {
         columns: index
             .columns
             .iter()
-            .map(|of| v1::TextColumn { name: of.name.clone(), weight: of.weight })
+            .map(|column| v1::TextColumn { name: column.name.clone(), weight: column.weight })
             .collect(),
         language: index.language.clone(),
         split: SPLITS[usize::from(index.splits_code)].to_owned(),

@@ -6,7 +6,7 @@ use vicinal_engine::{
     CodecFigures, DamagedObject, FarWork, LevelFigures, NodeWarmed, StoreVerification, TierFigures,
     Warmed,
 };
-use vicinal_types::{Error, Result, Tier, Tiering};
+use vicinal_types::{Error, Result, Tiering};
 
 /// Parses a declared tier.
 pub(super) fn tiering_in(
@@ -14,27 +14,8 @@ pub(super) fn tiering_in(
     far_above_bytes: Option<u64>,
     default: Tiering,
 ) -> Result<Tiering> {
-    let tier = match v1::Tier::try_from(number) {
-        Ok(v1::Tier::Unspecified) => default.tier,
-        Ok(v1::Tier::Near) => Tier::Near,
-        Ok(v1::Tier::Far) => Tier::Far,
-        Err(_) => return Err(Error::invalid(format!("{number} is no Tier; use 0 to 2"))),
-    };
+    let tier = v1::Tier::read(number)?.unwrap_or(default.tier);
     Ok(Tiering { tier, far_above_bytes: far_above_bytes.unwrap_or(default.far_above_bytes) })
-}
-
-pub(super) fn tier_out(tiering: Tiering) -> v1::Tier {
-    if tiering.is_far() { v1::Tier::Far } else { v1::Tier::Near }
-}
-
-/// Repeats what a declaration says about its tier. One of an earlier release's node names none.
-pub(crate) fn tiering_of(spec: &v1::CollectionSpec) -> v1::Tiering {
-    let far = spec.columns.iter().filter(|column| column.far());
-    v1::Tiering {
-        tier: spec.tier().max(v1::Tier::Near).into(),
-        far_above_bytes: spec.far_above_bytes(),
-        far_columns: far.map(|column| column.name.clone()).collect(),
-    }
 }
 
 pub(super) fn far_work_out(work: FarWork) -> v1::FarWork {

@@ -1,7 +1,6 @@
 //! Trials of indexes.
 
-use super::indexes::{index_in, index_out, or};
-use vicinal_api::v1;
+use vicinal_api::{or, v1};
 use vicinal_engine::{Trial, TrialFigures, TrialRequest, TrialState};
 use vicinal_types::{Effort, IndexSpec, Result};
 
@@ -12,7 +11,7 @@ pub(crate) fn trial_in(request: v1::StartTrialRequest, index: IndexSpec) -> Resu
     };
     Ok(TrialRequest {
         column: request.column,
-        index: index_in(request.index.unwrap_or_default(), index)?,
+        index: request.index.unwrap_or_default().read(index)?,
         min_recall: or(request.min_recall, default),
     })
 }
@@ -29,7 +28,7 @@ pub(crate) fn trial_out(trial: &Trial) -> v1::Trial {
     };
     v1::Trial {
         column: request.column.clone(),
-        index: Some(index_out(request.index)),
+        index: Some(request.index.into()),
         state: state.into(),
         failure,
         segments: report.segments,

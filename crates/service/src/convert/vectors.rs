@@ -1,11 +1,12 @@
 //! Vectors, their element types and metrics.
 
 use vicinal_api::v1;
-use vicinal_types::{ElementType, Error, Metric, Nearer, Result, VectorInput, VectorType};
+use vicinal_engine::Collection;
+use vicinal_types::{Effort, ElementType, Error, Metric, Result, VectorInput, VectorType};
 
 /// The column that receives the vectors, for error messages.
 #[derive(Clone, Copy)]
-pub(super) struct Target<'a> {
+pub(super) struct DenseColumn<'a> {
     /// The collection's name.
     pub collection: &'a str,
     /// The vector column's name.
@@ -21,10 +22,21 @@ pub(super) struct Parsed {
     pub elements: usize,
 }
 
-impl Target<'_> {
+impl<'a> DenseColumn<'a> {
+    /// The dense column of that name, or the default one.
+    pub(super) fn of(collection: &'a Collection, name: &str) -> Result<Self> {
+        let (column, kind) = collection.spec.schema.vector_column(name)?;
+        Ok(Self { collection: &collection.spec.name, column: &column.name, kind })
+    }
+
+    /// The effort for a request that sets none.
+    pub(super) fn default_effort(self, collection: &Collection) -> Effort {
+        Effort::MinRecall(collection.spec.index(self.column).min_recall.get())
+    }
+
     /// Parses any number of vectors.
     pub(super) fn parse(self, vectors: v1::Vectors) -> Result<Parsed> {
-        let given = element_in(vectors.element)?;
+        let given = v1::ElementType::read(vectors.element)?;
         match vectors.data {
             Some(v1::vectors::Data::Packed(bytes)) => {
                 let element = given.unwrap_or(self.kind.element());
@@ -116,7 +128,7 @@ pub(super) fn vectors_out(input: VectorInput) -> v1::Vectors {
     match input {
         VectorInput::Packed { element, bytes } => v1::Vectors {
             data: Some(v1::vectors::Data::Packed(bytes)),
-            element: element_out(element).into(),
+            element: v1::ElementType::from(element).into(),
         },
         VectorInput::Floats(values) => v1::Vectors {
             data: Some(v1::vectors::Data::Floats(v1::FloatValues { values })),
@@ -125,61 +137,11 @@ pub(super) fn vectors_out(input: VectorInput) -> v1::Vectors {
     }
 }
 
-/// An element type; none if it was left out.
-pub(super) fn element_in(number: i32) -> Result<Option<ElementType>> {
-    match v1::ElementType::try_from(number) {
-        Ok(v1::ElementType::Unspecified) => Ok(None),
-        Ok(v1::ElementType::F32) => Ok(Some(ElementType::F32)),
-        Ok(v1::ElementType::F16) => Ok(Some(ElementType::F16)),
-        Ok(v1::ElementType::Bf16) => Ok(Some(ElementType::Bf16)),
-        Ok(v1::ElementType::I8) => Ok(Some(ElementType::I8)),
-        Ok(v1::ElementType::U8) => Ok(Some(ElementType::U8)),
-        Ok(v1::ElementType::Binary) => Ok(Some(ElementType::Binary)),
-        Err(_) => Err(Error::invalid(format!("{number} is no ElementType; use 0 to 6"))),
-    }
-}
-
-/// An element type in a message.
-pub fn element_out(element: ElementType) -> v1::ElementType {
-    match element {
-        ElementType::F32 => v1::ElementType::F32,
-        ElementType::F16 => v1::ElementType::F16,
-        ElementType::Bf16 => v1::ElementType::Bf16,
-        ElementType::I8 => v1::ElementType::I8,
-        ElementType::U8 => v1::ElementType::U8,
-        ElementType::Binary => v1::ElementType::Binary,
-    }
-}
-
 /// The metric of a declared column, which must name one.
 pub(super) fn metric_in(column: &str, number: i32) -> Result<Metric> {
-    match v1::Metric::try_from(number) {
-        Ok(v1::Metric::L2) => Ok(Metric::L2),
-        Ok(v1::Metric::InnerProduct) => Ok(Metric::InnerProduct),
-        Ok(v1::Metric::Cosine) => Ok(Metric::Cosine),
-        Ok(v1::Metric::Hamming) => Ok(Metric::Hamming),
-        Ok(v1::Metric::Jaccard) => Ok(Metric::Jaccard),
-        Ok(v1::Metric::Unspecified) => Err(Error::invalid(format!(
+    v1::Metric::read(number)?.ok_or_else(|| {
+        Error::invalid(format!(
             "vector column `{column}` names no metric; use L2, INNER_PRODUCT, COSINE, HAMMING or JACCARD"
-        ))),
-        Err(_) => Err(Error::invalid(format!("{number} is no Metric; use 1 to 5"))),
-    }
-}
-
-/// A metric in a message.
-pub fn metric_out(metric: Metric) -> v1::Metric {
-    match metric {
-        Metric::L2 => v1::Metric::L2,
-        Metric::InnerProduct => v1::Metric::InnerProduct,
-        Metric::Cosine => v1::Metric::Cosine,
-        Metric::Hamming => v1::Metric::Hamming,
-        Metric::Jaccard => v1::Metric::Jaccard,
-    }
-}
-
-pub(super) fn nearer_out(nearer: Nearer) -> v1::Nearer {
-    match nearer {
-        Nearer::Lower => v1::Nearer::Lower,
-        Nearer::Higher => v1::Nearer::Higher,
-    }
+        ))
+    })
 }

@@ -6,7 +6,10 @@ use std::sync::Arc;
 use vicinal_types::{CollectionId, Error, Result, Version};
 
 pub(crate) fn versions_out(collection: CollectionId, versions: &[Version]) -> Vec<String> {
-    versions.iter().map(|of| format!("{}.{}.{}", collection.0, of.index, of.ordinal)).collect()
+    versions
+        .iter()
+        .map(|version| format!("{}.{}.{}", collection.0, version.index, version.ordinal))
+        .collect()
 }
 
 /// The versions that a write expects. None if it names none.
@@ -15,10 +18,10 @@ pub(crate) fn versions_in(
     texts: &[String],
 ) -> Result<Option<Arc<[Version]>>> {
     let parse = |text: &str| {
-        let (of, rest) = text.split_once('.')?;
+        let (owner, rest) = text.split_once('.')?;
         let (index, ordinal) = rest.split_once('.')?;
         let version = Version { index: index.parse().ok()?, ordinal: ordinal.parse().ok()? };
-        Some(if of.parse::<u32>().ok()? == collection.0 { version } else { Version::NEVER })
+        Some(if owner.parse::<u32>().ok()? == collection.0 { version } else { Version::NEVER })
     };
     let version = |(row, text): (usize, &String)| {
         if text.is_empty() { Some(Version::NO_ROW) } else { parse(text) }.ok_or_else(|| {

@@ -90,7 +90,8 @@ fn update(
 
 /// The values of claims appear too, since they decide whose rows a caller gets.
 fn profile_words(profile: &Profile) -> String {
-    let claims: Vec<_> = profile.claims.iter().map(|(name, of)| format!("{name}={of}")).collect();
+    let claims: Vec<_> =
+        profile.claims.iter().map(|(name, claim)| format!("{name}={claim}")).collect();
     format!("roles [{}], claims [{}]", profile.roles.join(" "), claims.join(" "))
 }
 

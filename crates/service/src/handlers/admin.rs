@@ -3,7 +3,6 @@
 use super::{Service, for_each};
 use crate::convert;
 use crate::local::StatsOf;
-use crate::route::methods;
 use std::sync::Arc;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
@@ -14,7 +13,9 @@ use vicinal_types::{ErrorKind, Result};
 impl Service {
     fn own_stats(&self, call: &Call) -> Result<v1::StatsResponse> {
         let mut stats = self.local.engine.stats();
-        stats.collections.retain(|of| call.may(Object::Collection(&of.database, &of.collection)));
+        stats
+            .collections
+            .retain(|stats| call.may(Object::Collection(&stats.database, &stats.collection)));
         let memory = process::resident_memory()?;
         let component =
             |(name, bytes): (&str, u64)| v1::MemoryComponent { name: name.to_owned(), bytes };
@@ -54,8 +55,9 @@ impl Service {
         _: v1::StatsRequest,
     ) -> Result<v1::StatsResponse> {
         if let Some(header) = call.forwarded() {
-            let of = StatsOf { database: header.database.clone(), collection: header.name.clone() };
-            let share = self.read(&methods::STATS, call, of).await?;
+            let asked =
+                StatsOf { database: header.database.clone(), collection: header.name.clone() };
+            let share = self.read(call, asked).await?;
             return Ok(v1::StatsResponse { collections: vec![share], ..Default::default() });
         }
         let mut stats = self.own_stats(call)?;
@@ -64,9 +66,9 @@ impl Service {
         }
         let of_all_shards = |own: v1::CollectionStats| {
             let (service, call) = (Arc::clone(self), call.clone());
-            let of = StatsOf { database: own.database, collection: own.collection };
+            let asked = StatsOf { database: own.database, collection: own.collection };
             async move {
-                match service.router.read_listed(&methods::STATS, &call, of).await {
+                match service.router.read_listed(&call, asked).await {
                     Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
                     whole => whole.map(Some),
                 }

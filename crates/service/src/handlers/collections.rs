@@ -3,8 +3,7 @@
 use super::models::Declaring;
 use super::{Service, for_each, write_error};
 use crate::convert;
-use crate::local::all_rows;
-use crate::route::methods;
+use crate::local::ListedRows;
 use std::sync::Arc;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
@@ -41,7 +40,7 @@ impl Service {
         call: &Call,
         mut request: v1::CreateCollectionRequest,
     ) -> Result<v1::CreateCollectionResponse> {
-        convert::bind_id("CreateCollection", &mut request, |of| &mut of.options);
+        convert::bind_id("CreateCollection", &mut request, |asked| &mut asked.options);
         self.create_with_notes(call, request, None).await
     }
 
@@ -69,7 +68,7 @@ impl Service {
         call: &Call,
         mut request: v1::ApplyCollectionRequest,
     ) -> Result<v1::ApplyCollectionResponse> {
-        convert::bind_id("ApplyCollection", &mut request, |of| &mut of.options);
+        convert::bind_id("ApplyCollection", &mut request, |asked| &mut asked.options);
         self.apply_with_notes(call, request, None).await
     }
 
@@ -125,7 +124,8 @@ impl Service {
         let counted = |summary: Summary| {
             let is_counted = !self.router.is_alone() || !is_known(&summary);
             let (service, call) = (Arc::clone(self), call.clone());
-            let request = all_rows(&database, &summary.name);
+            let request =
+                ListedRows { database: database.clone(), collection: summary.name.clone() };
             async move {
                 if !is_counted {
                     return Ok(Some(summary));
@@ -139,8 +139,8 @@ impl Service {
     }
 
     /// Counts the rows that pass the caller's row rule. None if the collection is not to be listed.
-    async fn listed_rows(&self, call: &Call, request: v1::CountRequest) -> Result<Option<u64>> {
-        match self.router.read_listed(&methods::LISTED_ROWS, call, request).await {
+    async fn listed_rows(&self, call: &Call, request: ListedRows) -> Result<Option<u64>> {
+        match self.router.read_listed(call, request).await {
             // The rule does not fit this collection, or it was dropped just now.
             Err(error) if matches!(error.kind(), ErrorKind::Denied | ErrorKind::NotFound) => {
                 Ok(None)
@@ -154,7 +154,7 @@ impl Service {
         call: &Call,
         mut request: v1::DropCollectionRequest,
     ) -> Result<v1::DropCollectionResponse> {
-        convert::bind_id("DropCollection", &mut request, |of| &mut of.options);
+        convert::bind_id("DropCollection", &mut request, |asked| &mut asked.options);
         let (database, name) = (request.database, request.collection);
         call.require(Object::Collection(&database, &name))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {
@@ -169,7 +169,7 @@ impl Service {
         call: &Call,
         mut request: v1::RenameCollectionRequest,
     ) -> Result<v1::RenameCollectionResponse> {
-        convert::bind_id("RenameCollection", &mut request, |of| &mut of.options);
+        convert::bind_id("RenameCollection", &mut request, |asked| &mut asked.options);
         let v1::RenameCollectionRequest { database, collection, new_name, new_database, options } =
             request;
         let new_database = if new_database.is_empty() { database.clone() } else { new_database };
@@ -192,7 +192,7 @@ impl Service {
         call: &Call,
         mut request: v1::SetAliasRequest,
     ) -> Result<v1::SetAliasResponse> {
-        convert::bind_id("SetAlias", &mut request, |of| &mut of.options);
+        convert::bind_id("SetAlias", &mut request, |asked| &mut asked.options);
         let (database, alias, name) = (request.database, request.alias, request.collection);
         call.note("alias", &alias);
         // Without the right on its name, a caller could take over the alias of another.
@@ -211,7 +211,7 @@ impl Service {
         call: &Call,
         mut request: v1::DropAliasRequest,
     ) -> Result<v1::DropAliasResponse> {
-        convert::bind_id("DropAlias", &mut request, |of| &mut of.options);
+        convert::bind_id("DropAlias", &mut request, |asked| &mut asked.options);
         let (database, alias) = (request.database, request.alias);
         call.require(Object::Collection(&database, &alias))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {

@@ -14,7 +14,7 @@ impl Service {
         call: &Call,
         mut request: v1::CreateDatabaseRequest,
     ) -> Result<v1::CreateDatabaseResponse> {
-        crate::convert::bind_id("CreateDatabase", &mut request, |of| &mut of.options);
+        crate::convert::bind_id("CreateDatabase", &mut request, |asked| &mut asked.options);
         self.create_database_with_notes(call, request, None).await?;
         Ok(v1::CreateDatabaseResponse {})
     }
@@ -49,7 +49,7 @@ impl Service {
         call: &Call,
         mut request: v1::DropDatabaseRequest,
     ) -> Result<v1::DropDatabaseResponse> {
-        crate::convert::bind_id("DropDatabase", &mut request, |of| &mut of.options);
+        crate::convert::bind_id("DropDatabase", &mut request, |asked| &mut asked.options);
         let name = request.database;
         call.require(Object::Database(&name))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {
@@ -87,7 +87,7 @@ impl Service {
     /// The collections of a database that a list may show to the caller.
     pub(super) fn visible_collections(&self, call: &Call, database: &str) -> Vec<Arc<Collection>> {
         let all = self.local.engine.collections(database).into_iter();
-        let visible = all.filter(|of| call.may(Object::Collection(database, &of.spec.name)));
-        visible.map(|of| Arc::clone(of.info())).collect()
+        let visible = all.filter(|found| call.may(Object::Collection(database, &found.spec.name)));
+        visible.map(|found| Arc::clone(found.info())).collect()
     }
 }

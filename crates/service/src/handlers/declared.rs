@@ -1,6 +1,7 @@
 //! A collection's columns, for doors whose requests can be read only by their types.
 
 use super::Service;
+use crate::route::Name;
 use std::ops::Deref;
 use std::sync::Arc;
 use vicinal_access::Right;
@@ -28,7 +29,7 @@ impl Service {
     pub async fn read_by_schema<T>(
         &self,
         call: &Call,
-        (database, name): (&str, &str),
+        Name { database, name }: Name<'_>,
         read: impl Fn(&Schema) -> Result<T>,
     ) -> Result<(Declared, T)> {
         let attempt = || {

@@ -58,10 +58,10 @@ impl Doctor {
 
     /// Logs the findings that are new, and those that are gone.
     fn tell(&self, findings: &[Finding]) {
-        let key = |of: &Finding| (of.rule, of.subject.clone());
-        let now = findings.iter().map(|of| (key(of), of.priority as u32)).collect();
+        let key = |finding: &Finding| (finding.rule, finding.subject.clone());
+        let now = findings.iter().map(|finding| (key(finding), finding.priority as u32)).collect();
         let mut gone = std::mem::replace(&mut *self.open.lock(), now);
-        for finding in findings.iter().filter(|of| gone.remove(&key(of)).is_none()) {
+        for finding in findings.iter().filter(|finding| gone.remove(&key(finding)).is_none()) {
             let Finding { rule, subject, sign, cause, advice, command, .. } = finding;
             let priority = finding.priority as u32;
             tracing::warn!(rule, priority, subject, command, "finding: {sign} {cause} {advice}");
@@ -95,8 +95,8 @@ impl Service {
                 cpu_shares: vec![load],
             })
         };
-        let asked = ("/vicinal.v1.Admin/Findings", request);
-        let Gathered { answers, silent } = self.gather(call, request.node_id, asked, own).await?;
+        let Gathered { answers, silent } =
+            self.gather(call, request.node_id, "/vicinal.v1.Admin/Findings", request, own).await?;
         let mut all = v1::FindingsResponse { silent, ..Default::default() };
         for (_, answer) in answers {
             all.findings.extend(answer.findings);
@@ -107,7 +107,7 @@ impl Service {
             let signs = with_answers(cluster_signs(&self.local.engine), &all);
             all.findings.splice(
                 ..0,
-                examine_cluster(&signs).into_iter().map(|of| finding_out(NodeId(0), of)),
+                examine_cluster(&signs).into_iter().map(|finding| finding_out(NodeId(0), finding)),
             );
         }
         all.findings.sort_by_key(|finding| finding.priority);
@@ -133,7 +133,7 @@ impl Service {
         let monitor = Arc::clone(&self.monitor);
         let evidence = tokio::task::spawn_blocking(move || monitor.evidence(span_s as usize)).await;
         let mut evidence = evidence.map_err(|error| shutting_down().caused_by(error))?;
-        if evidence.collections.iter().any(|of| of.rows > 0) {
+        if evidence.collections.iter().any(|signs| signs.rows > 0) {
             evidence.node.unsaved_s = self.unsaved_s().await;
         }
         Ok((examine(&evidence), evidence.load()))
@@ -178,13 +178,13 @@ fn with_answers(mut signs: ClusterSigns, all: &v1::FindingsResponse) -> ClusterS
         let answered =
             all.node_ids.iter().zip(&all.cpu_shares).find(|(id, _)| **id == member.node.0);
         member.load = answered.map(|(_, load)| *load);
-        if let Some(silent) = all.silent.iter().find(|of| of.node_id == member.node.0) {
+        if let Some(silent) = all.silent.iter().find(|node| node.node_id == member.node.0) {
             member
                 .silence
                 .get_or_insert_with(|| format!("It was asked just now: {}.", silent.reason));
         }
     }
-    let silent: BTreeSet<_> = all.silent.iter().map(|of| NodeId(of.node_id)).collect();
+    let silent: BTreeSet<_> = all.silent.iter().map(|node| NodeId(node.node_id)).collect();
     for shard in signs.shards.iter_mut().filter(|shard| !shard.voters.is_empty()) {
         let lost = shard.voters.iter().filter(|node| silent.contains(node)).count();
         shard.has_majority &= 2 * lost < shard.voters.len();
@@ -195,11 +195,11 @@ fn with_answers(mut signs: ClusterSigns, all: &v1::FindingsResponse) -> ClusterS
 /// The message of a finding. Node 0 is the whole cluster.
 fn finding_out(node: NodeId, finding: Finding) -> v1::Finding {
     let Finding { rule, priority, subject, sign, figures, cause, advice, command, gain } = finding;
-    let gain = gain.map(|of| v1::Gain {
-        of: of.of.to_owned(),
-        unit: of.unit.name().to_owned(),
-        before: of.before,
-        after: of.after,
+    let gain = gain.map(|gain| v1::Gain {
+        of: gain.of.to_owned(),
+        unit: gain.unit.name().to_owned(),
+        before: gain.before,
+        after: gain.after,
     });
     v1::Finding {
         rule: rule.to_owned(),

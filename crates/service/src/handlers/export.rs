@@ -3,7 +3,6 @@
 use super::Service;
 use crate::convert;
 use crate::local::{Answers, Flow};
-use crate::route::methods;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -19,15 +18,8 @@ impl Service {
         call: &Call,
         request: v1::ExportRequest,
     ) -> Result<Answers<v1::ExportResponse>> {
-        let Flow { mut head, pages } = self.read(&methods::EXPORT, call, request).await?;
-        head.scaling = head.spec.as_ref().and_then(|spec| spec.scaling.clone());
-        head.tiering = head.spec.as_ref().map(convert::tiering_of);
-        if let Some(spec) = &head.spec {
-            head.index_dimensions = convert::index_dimensions_of(spec);
-            (head.texts, head.sparse) = (spec.texts.clone(), spec.sparse.clone());
-            head.multi.clone_from(&spec.multi);
-            head.embeddings = crate::convert::embeddings_of(spec);
-        }
+        let Flow { mut head, pages } = self.read(call, request).await?;
+        convert::repeat_declaration!(head);
         call.note_rows(head.row_count);
         // The nodes' streams are read in turn, because one that is not read ends.
         let pages: StreamMap<_, _> = pages.into_iter().enumerate().collect();

@@ -22,9 +22,9 @@ impl Service {
     /// does not say what the process uses.
     pub fn scrape(&self) -> Result<Scrape> {
         let (stats, mut scrape) = (self.local.engine.stats(), Scrape::default());
-        for of in &stats.collections {
-            collection(&mut scrape, of);
-            drifts(&mut scrape, of);
+        for figures in &stats.collections {
+            collection(&mut scrape, figures);
+            drifts(&mut scrape, figures);
         }
         log(&mut scrape, &stats.log);
         searches(&mut scrape, &stats);
@@ -37,8 +37,8 @@ impl Service {
         gpus(&mut scrape, &stats.devices);
         if let Some(figures) = self.local.engine.tier_figures() {
             tiers::figures(&mut scrape, &figures);
-            for of in &stats.collections {
-                scrape.count("vicinal_far_bytes", &labels(of), of.far_bytes);
+            for figures in &stats.collections {
+                scrape.count("vicinal_far_bytes", &labels(figures), figures.far_bytes);
             }
         }
         if let Some(peers) = &self.peers {
@@ -63,26 +63,26 @@ impl Service {
     }
 }
 
-fn collection(scrape: &mut Scrape, of: &CollectionStats) {
-    let [database, collection] = labels(of);
+fn collection(scrape: &mut Scrape, figures: &CollectionStats) {
+    let [database, collection] = labels(figures);
     for (state, count) in [
-        ("growing", of.growing_segments),
-        ("frozen", of.frozen_segments),
-        ("sealed", of.sealed_segments),
-        ("indexed", of.indexed_segments),
+        ("growing", figures.growing_segments),
+        ("frozen", figures.frozen_segments),
+        ("sealed", figures.sealed_segments),
+        ("indexed", figures.indexed_segments),
     ] {
         scrape.count("vicinal_segments", &[database, collection, ("state", &state)], count);
     }
     for (name, value) in [
-        ("vicinal_rows", of.rows),
-        ("vicinal_shards", of.shards.len() as u64),
-        ("vicinal_segment_file_bytes", of.file_bytes),
-        ("vicinal_cold_bytes", of.cold_bytes),
-        ("vicinal_flush_backlog_bytes", of.log_bytes),
-        ("vicinal_deleted_bytes", of.space.deleted_bytes),
-        ("vicinal_removal_bytes", of.space.removal_bytes),
-        ("vicinal_compactions_queued", of.space.merges_running + of.space.merges_queued),
-        ("vicinal_collection_memory_bytes", of.memory_bytes),
+        ("vicinal_rows", figures.rows),
+        ("vicinal_shards", figures.shards.len() as u64),
+        ("vicinal_segment_file_bytes", figures.file_bytes),
+        ("vicinal_cold_bytes", figures.cold_bytes),
+        ("vicinal_flush_backlog_bytes", figures.log_bytes),
+        ("vicinal_deleted_bytes", figures.space.deleted_bytes),
+        ("vicinal_removal_bytes", figures.space.removal_bytes),
+        ("vicinal_compactions_queued", figures.space.merges_running + figures.space.merges_queued),
+        ("vicinal_collection_memory_bytes", figures.memory_bytes),
     ] {
         scrape.count(name, &[database, collection], value);
     }
@@ -90,11 +90,11 @@ fn collection(scrape: &mut Scrape, of: &CollectionStats) {
 
 /// How far the recall of user queries falls below the measured recall, for indexes with enough
 /// queries.
-fn drifts(scrape: &mut Scrape, of: &CollectionStats) {
-    for RecallDrift { shard, segment, column, drift } in &of.drifts {
-        let mut labels = labels(of).to_vec();
+fn drifts(scrape: &mut Scrape, figures: &CollectionStats) {
+    for RecallDrift { shard, segment, column, drift } in &figures.drifts {
+        let mut labels = labels(figures).to_vec();
         // Each shard numbers its own segments.
-        if of.shards.len() > 1 {
+        if figures.shards.len() > 1 {
             labels.push(("shard", shard));
         }
         labels.push(("segment", segment));
@@ -167,14 +167,14 @@ fn numa(scrape: &mut Scrape, nodes: &[NodeStats]) {
 
 /// Each GPU's memory and queue.
 fn gpus(scrape: &mut Scrape, devices: &[DeviceFigures]) {
-    for (at, of) in devices.iter().enumerate() {
+    for (at, figures) in devices.iter().enumerate() {
         for (name, value) in [
-            ("vicinal_gpu_budget_bytes", of.state.budget_bytes),
-            ("vicinal_gpu_used_bytes", of.state.used_bytes),
-            ("vicinal_gpu_rounding_bytes", of.state.rounding_bytes),
-            ("vicinal_gpu_resident_segments", of.state.resident as u64),
-            ("vicinal_gpu_queries_waiting", of.queries_waiting),
-            ("vicinal_gpu_lost", of.state.is_lost.into()),
+            ("vicinal_gpu_budget_bytes", figures.state.budget_bytes),
+            ("vicinal_gpu_used_bytes", figures.state.used_bytes),
+            ("vicinal_gpu_rounding_bytes", figures.state.rounding_bytes),
+            ("vicinal_gpu_resident_segments", figures.state.resident as u64),
+            ("vicinal_gpu_queries_waiting", figures.queries_waiting),
+            ("vicinal_gpu_lost", figures.state.is_lost.into()),
         ] {
             scrape.count(name, &[("gpu", &at)], value);
         }
@@ -191,8 +191,8 @@ fn process(scrape: &mut Scrape, memory: ProcessMemory) {
     scrape.add("vicinal_process_cpu_seconds_total", &[], process::cpu_time().as_secs_f64());
 }
 
-fn labels(of: &CollectionStats) -> [(&'static str, &dyn Display); 2] {
-    [("database", &of.database), ("collection", &of.collection)]
+fn labels(figures: &CollectionStats) -> [(&'static str, &dyn Display); 2] {
+    [("database", &figures.database), ("collection", &figures.collection)]
 }
 
 #[cfg(test)]
@@ -201,9 +201,9 @@ mod tests {
     use vicinal_engine::ShardDescription;
     use vicinal_types::{GroupId, SegmentId, SlotRange};
 
-    fn text_of(of: &CollectionStats) -> String {
+    fn text_of(figures: &CollectionStats) -> String {
         let (mut scrape, mut text) = (Scrape::default(), String::new());
-        drifts(&mut scrape, of);
+        drifts(&mut scrape, figures);
         scrape.write(&mut text);
         text
     }
@@ -216,13 +216,13 @@ mod tests {
             column: column.to_owned(),
             drift,
         };
-        let of = CollectionStats {
+        let figures = CollectionStats {
             database: "default".to_owned(),
             collection: "words".to_owned(),
             drifts: vec![drift("title", 0.25), drift("body", -0.5)],
             ..CollectionStats::default()
         };
-        let text = text_of(&of);
+        let text = text_of(&figures);
         let place = "vicinal_recall_drift{database=\"default\",collection=\"words\",segment=\"7\"";
         for sample in ["column=\"title\"} 0.25\n", "column=\"body\"} -0.5\n"] {
             assert!(text.contains(&format!("{place},{sample}")), "{text}");
@@ -244,18 +244,18 @@ mod tests {
             problem: None,
         };
         let shards: Vec<_> = (4..).zip(SlotRange::cut(2)).map(shard).collect();
-        let drift = |of: &ShardDescription| RecallDrift {
-            shard: of.shard,
+        let drift = |shard: &ShardDescription| RecallDrift {
+            shard: shard.shard,
             segment: SegmentId(7),
             column: "v".to_owned(),
             drift: 0.25,
         };
-        let of = CollectionStats {
+        let figures = CollectionStats {
             drifts: shards.iter().map(drift).collect(),
             shards,
             ..CollectionStats::default()
         };
-        let text = text_of(&of);
+        let text = text_of(&figures);
         for shard in [4, 5] {
             let sample = format!(",shard=\"{shard}\",segment=\"7\",column=\"v\"}} 0.25\n");
             assert!(text.contains(&sample), "{text}");

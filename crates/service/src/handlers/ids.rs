@@ -1,6 +1,7 @@
 //! Hands out automatic ids from the block that this node has reserved.
 
 use super::Service;
+use crate::route::Name;
 use parking_lot::Mutex;
 use std::ops::Range;
 use vicinal_gate::Call;
@@ -18,7 +19,7 @@ impl Service {
     pub(super) async fn take_ids(
         &self,
         call: &Call,
-        (database, name): (&str, &str),
+        Name { database, name }: Name<'_>,
         count: u32,
     ) -> Result<Range<i64>> {
         call.granted(&self.local.engine, database, name)?;

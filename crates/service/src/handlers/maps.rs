@@ -6,7 +6,7 @@
 
 use super::Service;
 use crate::convert;
-use crate::route::{self, Name, methods};
+use crate::route::{self, Name};
 use prost::Message as _;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -169,7 +169,7 @@ impl Mapping<'_> {
                 options: self.request.options.clone(),
                 filter,
             };
-            self.service.router.read(&methods::COUNT, self.call, request)
+            self.service.router.read(self.call, request)
         };
         let counted = count(filter).await;
         let is_refused = counted.as_ref().is_err_and(|error| error.kind() == ErrorKind::Invalid);
@@ -213,7 +213,7 @@ impl Mapping<'_> {
             ..Default::default()
         };
         loop {
-            let page = router.read(&methods::SCROLL, self.call, scroll.clone()).await?;
+            let page = router.read(self.call, scroll.clone()).await?;
             labels.note(page.missing_rows, page.read_at);
             labels.bytes += page.keys.as_ref().map_or(0, |keys| keys.encoded_len());
             labels.keys.push(page.keys);
@@ -242,7 +242,7 @@ impl Mapping<'_> {
         // Each page looks the names up again.
         let now = self.call.granted(&local.engine, &self.request.database, name)?;
         let is_same = |name: &String| {
-            let [then, now] = [self.collection, &now].map(|of| of.spec.schema.column(name));
+            let [then, now] = [self.collection, &now].map(|found| found.spec.schema.column(name));
             then.map(|column| column.id) == now.map(|column| column.id)
         };
         let names = [&self.column.name, &self.request.colour_by];
@@ -253,9 +253,9 @@ impl Mapping<'_> {
         if row_count == 0 {
             return Ok(bytes::Bytes::new());
         }
-        let vectors = page.columns.extract_if(.., |of| of.name == self.column.name).next();
+        let vectors = page.columns.extract_if(.., |column| column.name == self.column.name).next();
         let Some(Values::Vectors(v1::Vectors { data: Some(Data::Packed(vectors)), .. })) =
-            vectors.and_then(|of| of.values)
+            vectors.and_then(|column| column.values)
         else {
             return Err(changed());
         };
@@ -292,9 +292,11 @@ impl Labels {
 
 /// Checks that `name` is empty or a scalar column.
 fn check_colours(schema: &Schema, name: &str) -> Result<()> {
-    let is_scalar =
-        |of: &&Column| matches!(of.kind, ColumnType::Scalar { .. }) && !of.has_listed_vectors();
-    let names: Vec<_> = schema.columns().iter().filter(is_scalar).map(|of| &*of.name).collect();
+    let is_scalar = |column: &&Column| {
+        matches!(column.kind, ColumnType::Scalar { .. }) && !column.has_listed_vectors()
+    };
+    let names: Vec<_> =
+        schema.columns().iter().filter(is_scalar).map(|column| &*column.name).collect();
     if name.is_empty() || names.contains(&name) {
         return Ok(());
     }

@@ -28,6 +28,14 @@ pub(super) struct Declaring<'a> {
     pub(super) existing: Option<&'a Schema>,
 }
 
+/// A request that may wait for the models of a collection.
+#[derive(Clone, Copy)]
+pub(super) struct Asking<'a> {
+    pub(super) call: &'a Call,
+    pub(super) cancel: &'a CancelOnDrop,
+    pub(super) collection: &'a CollectionHandle,
+}
+
 impl Service {
     pub(crate) async fn list_models(
         &self,
@@ -65,12 +73,13 @@ impl Service {
         let object = Object::Collection(place.database, place.name);
         // More columns are refused later.
         for column in columns.iter_mut().take(limits::COLUMNS_MAX) {
-            let Some(embed) = column.embed.as_mut().filter(|of| !of.model.is_empty()) else {
+            let Some(embed) = column.embed.as_mut().filter(|embed| !embed.model.is_empty()) else {
                 continue;
             };
             call.require(object)?;
             let known = place.existing.and_then(|schema| schema.column(&column.name));
-            if let (0, Some(ColumnType::Vector(kind))) = (column.dimension, known.map(|of| of.kind))
+            if let (0, Some(ColumnType::Vector(kind))) =
+                (column.dimension, known.map(|known| known.kind))
             {
                 column.dimension = u32::try_from(kind.dim()).unwrap_or(u32::MAX);
             }
@@ -85,7 +94,8 @@ impl Service {
             let model = self.models.named(&embed.model, object)?;
             record(embed, model)?;
             if column.dimension == 0 {
-                let cancel = self.local.cancel(call, options.map_or(0, |of| of.timeout_ms));
+                let cancel =
+                    self.local.cancel(call, options.map_or(0, |options| options.timeout_ms));
                 let dim = waited(call, &cancel, Box::pin(model.dim())).await?;
                 column.dimension = u32::try_from(dim).unwrap_or(u32::MAX);
             }
@@ -96,11 +106,12 @@ impl Service {
     /// Embeds the texts of rows for a column. The first that succeed give it its fingerprint.
     async fn embed_texts(
         &self,
-        (call, cancel): (&Call, &CancelOnDrop),
-        collection: &CollectionHandle,
-        (column, embed): (&Column, &Embedding),
-        (texts, refusals): (&[&str], Refusals),
+        Asking { call, cancel, collection }: Asking<'_>,
+        column: &Column,
+        texts: &[&str],
+        refusals: Refusals,
     ) -> Result<(Embedded, Receipt)> {
+        let embed = model_of(column);
         let ColumnType::Vector(kind) = column.kind else { unreachable!("schemas check it") };
         let model: &Arc<Model> = self.models.of_column(embed, object_of(collection))?;
         let mut fingerprint = embed.fingerprint.clone();
@@ -125,6 +136,10 @@ impl Service {
     }
 }
 
+fn model_of(column: &Column) -> &Embedding {
+    column.embed.as_deref().expect("only columns with a model are embedded")
+}
+
 /// Callers with different row rules share no vectors.
 fn circle_of(collection: &CollectionHandle) -> String {
     format!(
@@ -136,7 +151,7 @@ fn circle_of(collection: &CollectionHandle) -> String {
 
 /// Whether a row is null in a column of an answer.
 fn is_null(nulls: &[u8], row: usize) -> bool {
-    nulls.get(row / 8).is_some_and(|of| of >> (row % 8) & 1 == 1)
+    nulls.get(row / 8).is_some_and(|bits| bits >> (row % 8) & 1 == 1)
 }
 
 /// Gives a declaration what the column has recorded. Under another name, the model must prove to be

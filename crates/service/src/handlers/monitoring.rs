@@ -54,8 +54,9 @@ impl Service {
             }];
             Ok(v1::WindowsResponse { nodes, ..Default::default() })
         });
-        let asked = ("/vicinal.v1.Admin/Windows", stretches.request());
-        let Gathered { answers, silent } = self.gather(call, request.node_id, asked, own).await?;
+        let Gathered { answers, silent } = self
+            .gather(call, request.node_id, "/vicinal.v1.Admin/Windows", stretches.request(), own)
+            .await?;
         let mut nodes: Vec<_> = answers.into_iter().flat_map(|(_, answer)| answer.nodes).collect();
         if call.forwarded().is_some() {
             return self.local.fits(v1::WindowsResponse { nodes, ..Default::default() });
@@ -79,8 +80,8 @@ impl Service {
         let own = self.local.blocking(call, &cancel, move |_, _| {
             Ok(v1::SlowResponse { entries: monitor.slow(limit), silent: Vec::new() })
         });
-        let asked = ("/vicinal.v1.Admin/Slow", request);
-        let Gathered { answers, silent } = self.gather(call, request.node_id, asked, own).await?;
+        let Gathered { answers, silent } =
+            self.gather(call, request.node_id, "/vicinal.v1.Admin/Slow", request, own).await?;
         let mut entries: Vec<_> =
             answers.into_iter().flat_map(|(_, answer)| answer.entries).collect();
         entries.sort_by_key(|entry| std::cmp::Reverse(entry.start_unix_us + entry.took_us));
@@ -106,7 +107,8 @@ impl Service {
         &self,
         call: &Call,
         node_id: u64,
-        (path, request): (&'static str, Q),
+        path: &'static str,
+        request: Q,
         own: impl Future<Output = Result<A>>,
     ) -> Result<Gathered<A>> {
         let (here, nodes, mut others) =

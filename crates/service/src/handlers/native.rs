@@ -202,7 +202,7 @@ impl Native {
     ) -> Boxed<'static, Result<Range<i64>>> {
         let (database, name) = (collection.database.clone(), collection.spec.name.clone());
         self.run("Rows.Insert", move |service, call| async move {
-            service.take_ids(&call, (&database, &name), count).await
+            service.take_ids(&call, Name::new(&database, &name), count).await
         })
     }
 
@@ -223,7 +223,7 @@ impl Native {
         self.run("Snapshots.ListSnapshots", |service, call| async move {
             service.check_snapshot(&call, Stored { store: "", snapshot: &id }).await?;
             let collections = service.snapshots.manifest("", &id).await?.collections;
-            Ok(collections.iter().map(|of| of.collection.notes().clone()).collect())
+            Ok(collections.iter().map(|stored| stored.collection.notes().clone()).collect())
         })
     }
 

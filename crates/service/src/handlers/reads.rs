@@ -2,8 +2,8 @@
 
 use super::Service;
 use super::models::has_texts;
-use crate::convert;
-use crate::route::{Method, methods};
+use crate::convert::{self, Found, Inquiry};
+use crate::route::Read;
 use prost::Message as _;
 use vicinal_api::v1;
 use vicinal_gate::Call;
@@ -11,33 +11,20 @@ use vicinal_types::Result;
 
 impl Service {
     /// Routes a client's read. One that another node has forwarded is answered here.
-    pub(super) async fn read<Q: Clone + Send + Sync, A: Default + Send>(
-        &self,
-        method: &Method<Q, A>,
-        call: &Call,
-        request: Q,
-    ) -> Result<A> {
+    pub(super) async fn read<Q: Read>(&self, call: &Call, request: Q) -> Result<Q::Answer> {
         match call.forwarded() {
-            None => self.router.read(method, call, request).await,
+            None => self.router.read(call, request).await,
             // Boxed, so that the requests of a lone server do not carry this state.
-            Some(header) => {
-                Box::pin(self.router.answer_forwarded(method, call, header, request)).await
-            }
+            Some(header) => Box::pin(self.router.answer_forwarded(call, header, request)).await,
         }
     }
 
     pub(crate) async fn search(
         &self,
         call: &Call,
-        mut request: v1::SearchRequest,
+        request: v1::SearchRequest,
     ) -> Result<v1::SearchResponse> {
-        if has_texts(call, request.query.as_slice()) {
-            return self.search_by_texts(call, request).await;
-        }
-        convert::plain_pages(&mut request)?;
-        let answer = self.read(&methods::SEARCH, call, request).await?;
-        note_search(call, answer.hits.as_slice(), answer.report.as_ref(), answer.encoded_len());
-        self.local.fits(answer)
+        self.local.fits(self.inquire(call, Inquiry::of_search(request)).await?.into_search()?)
     }
 
     pub(crate) async fn search_batch(
@@ -45,12 +32,7 @@ impl Service {
         call: &Call,
         request: v1::SearchBatchRequest,
     ) -> Result<v1::SearchBatchResponse> {
-        if has_texts(call, &request.queries) {
-            return self.search_batch_by_texts(call, request).await;
-        }
-        let answer = self.read(&methods::SEARCH_BATCH, call, request).await?;
-        note_search(call, &answer.results, answer.report.as_ref(), answer.encoded_len());
-        self.local.fits(answer)
+        self.local.fits(self.inquire(call, Inquiry::of_batch(request)).await?.batch)
     }
 
     pub(crate) async fn explain(
@@ -58,10 +40,22 @@ impl Service {
         call: &Call,
         request: v1::ExplainRequest,
     ) -> Result<v1::ExplainResponse> {
-        if has_texts(call, convert::searched_in(&request)?.query.as_slice()) {
-            return self.explain_by_texts(call, request).await;
+        self.local.fits(self.inquire(call, Inquiry::of_explain(request)?).await?.into_plan())
+    }
+
+    /// The way of every search.
+    async fn inquire(&self, call: &Call, mut inquiry: Inquiry) -> Result<Found> {
+        let found = if has_texts(call, &inquiry.batch.queries) {
+            // Boxed, so that searches by vectors do not carry this state.
+            Box::pin(self.search_by_texts(call, inquiry)).await?
+        } else {
+            inquiry.page_by_vector()?;
+            self.read(call, inquiry).await?
+        };
+        if found.plan.is_none() {
+            note_search(call, &found);
         }
-        self.local.fits(self.read(&methods::EXPLAIN, call, request).await?)
+        Ok(found)
     }
 
     pub(crate) async fn analyze(
@@ -84,7 +78,7 @@ impl Service {
         call: &Call,
         request: v1::GetRequest,
     ) -> Result<v1::GetResponse> {
-        let answer = self.read(&methods::GET, call, request).await?;
+        let answer = self.read(call, request).await?;
         call.note_rows(row_count(answer.rows.as_ref()));
         self.local.fits(answer)
     }
@@ -94,7 +88,7 @@ impl Service {
         call: &Call,
         request: v1::CountRequest,
     ) -> Result<v1::CountResponse> {
-        self.read(&methods::COUNT, call, request).await
+        self.read(call, request).await
     }
 
     pub(crate) async fn scroll(
@@ -102,7 +96,7 @@ impl Service {
         call: &Call,
         request: v1::ScrollRequest,
     ) -> Result<v1::ScrollResponse> {
-        let answer = self.read(&methods::SCROLL, call, request).await?;
+        let answer = self.read(call, request).await?;
         call.note_rows(row_count(answer.rows.as_ref()));
         self.local.fits(answer)
     }
@@ -112,7 +106,7 @@ impl Service {
         call: &Call,
         request: v1::AggregateRequest,
     ) -> Result<v1::AggregateResponse> {
-        self.local.fits(self.read(&methods::AGGREGATE, call, request).await?)
+        self.local.fits(self.read(call, request).await?)
     }
 
     pub(crate) async fn list_tenants(
@@ -120,7 +114,7 @@ impl Service {
         call: &Call,
         request: v1::ListTenantsRequest,
     ) -> Result<v1::ListTenantsResponse> {
-        self.local.fits(self.read(&methods::LIST_TENANTS, call, request).await?)
+        self.local.fits(self.read(call, request).await?)
     }
 
     pub(crate) async fn flush(
@@ -128,7 +122,7 @@ impl Service {
         call: &Call,
         request: v1::FlushRequest,
     ) -> Result<v1::FlushResponse> {
-        self.read(&methods::FLUSH, call, request).await
+        self.read(call, request).await
     }
 
     pub(crate) async fn describe_collection(
@@ -136,15 +130,8 @@ impl Service {
         call: &Call,
         request: v1::DescribeCollectionRequest,
     ) -> Result<v1::DescribeCollectionResponse> {
-        let mut described = self.read(&methods::DESCRIBE, call, request).await?;
-        described.scaling = described.spec.as_ref().and_then(|spec| spec.scaling.clone());
-        described.tiering = described.spec.as_ref().map(convert::tiering_of);
-        if let Some(spec) = &described.spec {
-            described.index_dimensions = convert::index_dimensions_of(spec);
-            (described.texts, described.sparse) = (spec.texts.clone(), spec.sparse.clone());
-            described.multi.clone_from(&spec.multi);
-            described.embeddings = convert::embeddings_of(spec);
-        }
+        let mut described = self.read(call, request).await?;
+        convert::repeat_declaration!(described);
         self.local.fits(described)
     }
 
@@ -153,7 +140,7 @@ impl Service {
         call: &Call,
         request: v1::StartTrialRequest,
     ) -> Result<v1::StartTrialResponse> {
-        self.read(&methods::START_TRIAL, call, request).await
+        self.read(call, request).await
     }
 
     pub(crate) async fn get_trial(
@@ -161,7 +148,7 @@ impl Service {
         call: &Call,
         request: v1::GetTrialRequest,
     ) -> Result<v1::GetTrialResponse> {
-        self.read(&methods::GET_TRIAL, call, request).await
+        self.read(call, request).await
     }
 
     pub(crate) async fn cancel_trial(
@@ -169,15 +156,17 @@ impl Service {
         call: &Call,
         request: v1::CancelTrialRequest,
     ) -> Result<v1::CancelTrialResponse> {
-        self.read(&methods::CANCEL_TRIAL, call, request).await
+        self.read(call, request).await
     }
 }
 
-fn note_search(call: &Call, results: &[v1::Hits], report: Option<&v1::SearchReport>, bytes: usize) {
+fn note_search(call: &Call, found: &Found) {
+    let (results, bytes) = (&found.batch.results, found.batch.encoded_len() + found.next.len());
     let mut facts = call.record().facts.lock();
     facts.rows = Some(results.iter().map(|hits| hits.scores.len() as u64).sum());
     (facts.queries, facts.answer_bytes) = (Some(results.len() as u64), bytes as u64);
-    facts.recall = report.and_then(|report| Some(report.recall.as_ref()?.mean));
+    facts.recall =
+        found.batch.report.as_ref().and_then(|report| Some(report.recall.as_ref()?.mean));
 }
 
 fn row_count(rows: Option<&v1::RowBatch>) -> u64 {

@@ -76,21 +76,22 @@ impl Service {
         }
         let mut chosen =
             self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?.collections;
-        chosen.retain(|of| wanted.means(of));
+        chosen.retain(|stored| wanted.means(stored));
         if chosen.is_empty() {
             // The error of the restore would list the snapshot's collections.
             return call.require(Object::Everything);
         }
-        for of in &chosen {
-            let database = wanted.to.database.as_ref().unwrap_or(&of.collection.database);
+        for stored in &chosen {
+            let database = wanted.to.database.as_ref().unwrap_or(&stored.collection.database);
             if wanted.collection.is_none() {
-                call.require_right(Right::Admin, Object::Database(&of.collection.database))?;
+                call.require_right(Right::Admin, Object::Database(&stored.collection.database))?;
                 call.require_right(Right::Admin, Object::Database(database))?;
                 continue;
             }
-            call.require(object(of))?;
-            let name = wanted.to.collection.as_ref().unwrap_or(&of.collection.spec.name);
-            let mut names = of.collection.aliases.iter().filter(|_| wanted.aliases).chain([name]);
+            call.require(object(stored))?;
+            let name = wanted.to.collection.as_ref().unwrap_or(&stored.collection.spec.name);
+            let mut names =
+                stored.collection.aliases.iter().filter(|_| wanted.aliases).chain([name]);
             names.try_for_each(|name| call.require(Object::Collection(database, name)))?;
         }
         Ok(())
@@ -100,11 +101,13 @@ impl Service {
 /// Says whether the caller may see a snapshot.
 pub(super) fn is_listed(call: &Call, listed: &Listed) -> bool {
     match listed {
-        Listed::Whole(manifest) => manifest.collections.iter().all(|of| call.may(object(of))),
+        Listed::Whole(manifest) => {
+            manifest.collections.iter().all(|stored| call.may(object(stored)))
+        }
         Listed::Damaged(..) => call.may(Object::Everything),
     }
 }
 
-fn object(of: &ManifestCollection) -> Object<'_> {
-    Object::Collection(&of.collection.database, &of.collection.spec.name)
+fn object(stored: &ManifestCollection) -> Object<'_> {
+    Object::Collection(&stored.collection.database, &stored.collection.spec.name)
 }

@@ -4,6 +4,7 @@ mod backlog;
 
 pub(super) use backlog::Backlog;
 
+use super::models::Asking;
 use super::{Service, write_error};
 use crate::convert::Digest;
 use crate::route::Name;
@@ -64,16 +65,16 @@ impl Service {
         if place.has_slow_check {
             slow_checks::step_aside(call, cancel).await?;
         }
-        let id = (id, place);
         let name = Name { database: &place.database, name: &place.collection };
         if router.is_alone() {
             let collection = call.collection(&self.local.engine, name.database, name.name)?;
-            return self.write_to(call, cancel, &collection, id, parse).await;
+            return self.write_to(call, cancel, &collection, id, place, parse).await;
         }
         // Boxed, so that the writes of a lone server do not carry this state.
         Box::pin(async move {
             let collection = router.find_written(call, cancel, name).await?;
-            let now = match self.write_to(call, cancel, &collection, id, parse.clone()).await {
+            let now = match self.write_to(call, cancel, &collection, id, place, parse.clone()).await
+            {
                 Ok(outcome) => return Ok(outcome),
                 Err(error) => {
                     router
@@ -81,7 +82,7 @@ impl Service {
                         .await?
                 }
             };
-            self.write_to(call, cancel, &now, id, parse).await
+            self.write_to(call, cancel, &now, id, place, parse).await
         })
         .await
     }
@@ -91,7 +92,8 @@ impl Service {
         call: &Call,
         cancel: &CancelOnDrop,
         collection: &CollectionHandle,
-        (mut request_id, place): (Option<RequestId>, &Place),
+        mut request_id: Option<RequestId>,
+        place: &Place,
         parse: impl FnOnce(&Collection) -> Result<Write>,
     ) -> Result<WriteOutcome> {
         let (key, versions) =
@@ -108,7 +110,14 @@ impl Service {
         let mut made = match collection.spec.schema.embeddings().count() {
             0 => Default::default(),
             // Boxed, so that other writes do not carry this state.
-            _ => Box::pin(self.embed_rows((call, cancel), (&collection, key), &mut write)).await?,
+            _ => {
+                Box::pin(self.embed_rows(
+                    Asking { call, cancel, collection: &collection },
+                    key,
+                    &mut write,
+                ))
+                .await?
+            }
         };
         if let Some(versions) = made.versions.take() {
             collection = collection.expecting(Some(versions));

@@ -7,8 +7,8 @@ use moka::sync::Cache;
 use prost::Message as _;
 use std::sync::Arc;
 use vicinal_api::v1;
-use vicinal_engine::{Collection, LevelCounters, LevelFigures, RowFilter, Search};
-use vicinal_types::{Clock as _, CollectionId, Effort, SystemClock, VectorInput};
+use vicinal_engine::{Collection, LevelCounters, LevelFigures, RowFilter};
+use vicinal_types::{Clock as _, CollectionId, SystemClock};
 
 /// Everything that the answer to a search depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -16,91 +16,39 @@ pub(crate) struct CacheKey {
     collection: CollectionId,
     schema_version: u32,
     snapshot: u64,
-    vector_column: String,
-    query: Query,
-    k: usize,
-    offset: usize,
-    /// The grouping column and the group size.
-    group_by: Option<(String, usize)>,
-    /// The radius, as the bits of its float.
-    radius: Option<u32>,
-    inner_radius: Option<u32>,
-    effort: EffortKey,
-    columns: Vec<String>,
-    filter: Option<String>,
-    row_rule: Option<String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-enum Query {
-    Packed(&'static str, bytes::Bytes),
-    /// Floats are stored as bits, so that keys compare exactly.
-    Floats(Vec<u32>),
-    /// The encoded trees, and the round that is asked of them.
-    Trees(Vec<u8>),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum EffortKey {
-    Exact,
-    Candidates(usize),
-    MinRecallBits(u32),
+    /// The encoded request, so that every option counts, and the recalls that the columns declare.
+    request: Vec<u8>,
+    /// That of the request, and the caller's row rule.
+    filters: [Option<String>; 2],
 }
 
 impl CacheKey {
+    /// The part of a key that is taken before a request is parsed. The parameters of a filter have no
+    /// fixed order in a message, so it is added [later](Self::under).
+    pub(crate) fn request(batch: &v1::SearchBatchRequest) -> Vec<u8> {
+        let (database, collection, options, filter) = Default::default();
+        v1::SearchBatchRequest { database, collection, options, filter, ..batch.clone() }
+            .encode_to_vec()
+    }
+
     /// The key of a search of `collection` as it was at `snapshot`.
-    pub(crate) fn new(collection: &Collection, snapshot: u64, search: &Search) -> Self {
-        Self {
-            collection: collection.id,
-            schema_version: collection.schema_version,
-            snapshot,
-            vector_column: search.vector_column.clone(),
-            query: match &search.queries {
-                // A copy: the original is a slice of the whole request.
-                VectorInput::Packed { element, bytes } => {
-                    Query::Packed(element.name(), bytes::Bytes::copy_from_slice(bytes))
-                }
-                VectorInput::Floats(values) => {
-                    Query::Floats(values.iter().map(|value| value.to_bits()).collect())
-                }
-            },
-            k: search.k,
-            offset: search.offset,
-            group_by: search.group_by.as_ref().map(|groups| (groups.column.clone(), groups.size)),
-            radius: search.radius.map(f32::to_bits),
-            inner_radius: search.inner_radius.map(f32::to_bits),
-            effort: match search.effort {
-                Effort::Exact => EffortKey::Exact,
-                Effort::Candidates(candidates) => EffortKey::Candidates(candidates),
-                Effort::MinRecall(recall) => EffortKey::MinRecallBits(recall.to_bits()),
-            },
-            columns: search.columns.clone(),
-            filter: search.filter.as_ref().map(RowFilter::key),
-            row_rule: None,
-        }
+    pub(crate) fn new(collection: &Collection, snapshot: u64, mut request: Vec<u8>) -> Self {
+        let recalls = collection.spec.indexes.values().map(|index| index.min_recall.get());
+        request.extend(recalls.flat_map(f32::to_le_bytes));
+        request.shrink_to_fit();
+        let Collection { id, schema_version, .. } = *collection;
+        Self { collection: id, schema_version, snapshot, request, filters: [None, None] }
     }
 
-    /// The key of the same search with these trees in place of its vectors.
-    pub(crate) fn of_trees(self, trees: Vec<u8>) -> Self {
-        Self { query: Query::Trees(trees), ..self }
-    }
-
-    /// The key of the same search by a caller with this row rule.
-    pub(crate) fn under(self, rule: Option<&RowFilter>) -> Self {
-        Self { row_rule: rule.map(RowFilter::key), ..self }
+    /// The key of the same search with a filter and a row rule.
+    pub(crate) fn under(self, filters: [Option<&RowFilter>; 2]) -> Self {
+        Self { filters: filters.map(|filter| filter.map(RowFilter::key)), ..self }
     }
 
     fn bytes(&self) -> usize {
-        let query = match &self.query {
-            Query::Packed(_, bytes) => bytes.len(),
-            Query::Floats(bits) => bits.len() * 4,
-            Query::Trees(bytes) => bytes.len(),
-        };
-        let names = self.columns.iter().map(|name| name.len() + size_of::<String>());
-        let filter: usize = self.filter.iter().chain(&self.row_rule).map(String::len).sum();
-        let group_by = self.group_by.as_ref().map_or(0, |(column, _)| column.len());
-        let names = self.vector_column.len() + names.sum::<usize>() + group_by;
-        size_of::<Self>() + names + query + filter
+        size_of::<Self>()
+            + self.request.len()
+            + self.filters.iter().flatten().map(String::len).sum::<usize>()
     }
 }
 
@@ -162,27 +110,14 @@ impl ResultCache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use vicinal_engine::GroupHits;
     use vicinal_types::{
         CollectionSpec, Column, ColumnId, ElementType, IdType, Metric, Schema, VectorType,
     };
 
-    fn search(query: f32, k: usize) -> Search {
-        Search {
-            vector_column: "v".to_owned(),
-            queries: VectorInput::Floats(vec![query]),
-            k,
-            offset: 0,
-            group_by: None,
-            only_groups: Vec::new(),
-            radius: None,
-            inner_radius: None,
-            effort: Effort::DEFAULT,
-            columns: vec!["word".to_owned()],
-            partial_ok: false,
-            filter: None,
-            cursor: None,
-        }
+    fn search(query: f32, k: u32) -> Vec<u8> {
+        let data = Some(v1::vectors::Data::Floats(v1::FloatValues { values: vec![query] }));
+        let vectors = Some(v1::Vectors { data, element: 0 });
+        CacheKey::request(&v1::SearchBatchRequest { vectors, k, ..Default::default() })
     }
 
     fn named(id: u32, schema_version: u32) -> Collection {
@@ -204,7 +139,7 @@ mod tests {
     fn only_the_same_search_of_the_same_snapshot_is_answered() {
         let cache = ResultCache::new(1 << 20).expect("a cache");
         let key = |collection, snapshot, query, k| {
-            CacheKey::new(&named(collection, 1), snapshot, &search(query, k))
+            CacheKey::new(&named(collection, 1), snapshot, search(query, k))
         };
         let answer = v1::SearchBatchResponse { nearer: 1, ..Default::default() };
         cache.put(key(1, 7, 0.5, 10), &answer);
@@ -213,19 +148,21 @@ mod tests {
         assert_eq!(cache.get(&key(2, 7, 0.5, 10)), None, "another collection");
         assert_eq!(cache.get(&key(1, 7, 0.6, 10)), None, "another query");
         assert_eq!(cache.get(&key(1, 7, 0.5, 11)), None, "another k");
-        let key = CacheKey::new(&named(1, 2), 7, &search(0.5, 10));
+        let key = CacheKey::new(&named(1, 2), 7, search(0.5, 10));
         assert_eq!(cache.get(&key), None, "a column came or went");
-        let grouped = |size| {
-            let group_by = Some(GroupHits { column: "word".to_owned(), size });
-            CacheKey::new(&named(1, 1), 7, &Search { group_by, ..search(0.5, 10) })
-        };
-        assert_eq!(cache.get(&grouped(1)), None, "groups");
-        assert_ne!(grouped(1), grouped(2));
+        let mut declared = named(1, 1);
+        declared.spec.indexes.entry("v".to_owned()).or_default().min_recall =
+            vicinal_types::RecallTarget::new(0.5).expect("a recall");
+        assert_eq!(
+            cache.get(&CacheKey::new(&declared, 7, search(0.5, 10))),
+            None,
+            "another default effort"
+        );
         let expression = vicinal_filter::Expression::parse("id < {max}").expect("a filter");
         let filtered = |max| {
             let parameters = [("max".to_owned(), vicinal_filter::Value::Int(max))].into();
-            let filter = Some(RowFilter { expression: expression.clone(), parameters });
-            CacheKey::new(&named(1, 1), 7, &Search { filter, ..search(0.5, 10) })
+            let filter = RowFilter { expression: expression.clone(), parameters };
+            CacheKey::new(&named(1, 1), 7, search(0.5, 10)).under([Some(&filter), None])
         };
         assert_eq!(cache.get(&filtered(3)), None, "a filter");
         assert_ne!(filtered(3), filtered(4));
@@ -234,7 +171,7 @@ mod tests {
     #[test]
     fn searches_are_counted_and_explanations_are_not() {
         let cache = ResultCache::new(1 << 20).expect("a cache");
-        let key = CacheKey::new(&named(1, 1), 7, &search(0.5, 10));
+        let key = CacheKey::new(&named(1, 1), 7, search(0.5, 10));
         let answer = v1::SearchBatchResponse { nearer: 1, ..Default::default() };
         assert!(!cache.has(&key) && cache.get(&key).is_none());
         cache.put(key.clone(), &answer);

@@ -1,5 +1,6 @@
 //! Removes figures about hidden rows from the answers to a caller with a row rule.
 
+use crate::convert::Found;
 use vicinal_api::v1;
 
 /// Keeps the declaration. Segments would show counts, histograms and common values of all rows.
@@ -19,7 +20,9 @@ pub(super) fn description(
 }
 
 /// Zeroes the work of a search, which grows with the number of all rows.
-pub(super) fn search(answer: &mut v1::SearchBatchResponse) {
+pub(super) fn search(found: &mut Found) {
+    found.plan.iter_mut().for_each(|plan| explanation(plan));
+    let answer = &mut found.batch;
     if let Some(report) = &mut answer.report {
         (report.segments, report.scanned_segments, report.distances) = (0, 0, 0);
         report.far = None;

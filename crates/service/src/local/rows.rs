@@ -14,6 +14,20 @@ pub(crate) struct StatsOf {
     pub(crate) collection: String,
 }
 
+/// Asks for the number of all rows that can be read, as a list of collections shows it.
+#[derive(Clone, Default)]
+pub(crate) struct ListedRows {
+    pub(crate) database: String,
+    pub(crate) collection: String,
+}
+
+impl From<ListedRows> for v1::CountRequest {
+    fn from(ListedRows { database, collection }: ListedRows) -> Self {
+        let options = Some(v1::ReadOptions { partial_ok: true, ..Default::default() });
+        Self { database, collection, options, filter: None }
+    }
+}
+
 impl Local {
     pub(crate) async fn get(
         &self,
@@ -132,7 +146,7 @@ impl Local {
         if collection.row_rule().is_none() {
             return Ok(answer);
         }
-        let own = self.count(call, cancel, collection, all_rows("", "")).await?;
+        let own = self.count(call, cancel, collection, ListedRows::default().into()).await?;
         Ok(concealment::description(answer, own.rows))
     }
 
@@ -144,15 +158,5 @@ impl Local {
         _: StatsOf,
     ) -> Result<v1::CollectionStats> {
         collection.stats().map(convert::collection_stats_out)
-    }
-}
-
-/// Asks for the number of all rows that can be read.
-pub(crate) fn all_rows(database: &str, collection: &str) -> v1::CountRequest {
-    v1::CountRequest {
-        database: database.to_owned(),
-        collection: collection.to_owned(),
-        options: Some(v1::ReadOptions { partial_ok: true, ..Default::default() }),
-        filter: None,
     }
 }

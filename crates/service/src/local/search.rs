@@ -1,12 +1,11 @@
-//! Finding the nearest rows.
+//! Answers a search from this node's replicas, or from its result cache.
 
 use super::cache::{CacheKey, ResultCache};
 use super::{Local, concealment};
-use crate::convert::{self, SearchIn, TreesIn};
+use crate::convert::{self, Asked, Found, Inquiry};
 use std::time::{Duration, Instant};
-use vicinal_api::v1;
 use vicinal_engine::{
-    CollectionHandle, Explanation, Pressure, Search, SearchAnswer, TreeAnswer, TreeExplain,
+    CollectionHandle, Explain, Pressure, Search, SearchAnswer, TreeExplain, TreeSearch,
 };
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_types::{Cancel, Result};
@@ -23,195 +22,131 @@ impl Local {
         call: &Call,
         cancel: CancelOnDrop,
         collection: CollectionHandle,
-        request: v1::SearchRequest,
-    ) -> Result<v1::SearchResponse> {
-        if convert::is_tree(&request) {
-            let asked = convert::tree_in(&collection, request)?;
-            // Boxed, so that searches by one vector do not carry this state.
-            let (answer, next) =
-                Box::pin(self.find_by_trees(call, &cancel, &collection, asked)).await?;
-            return convert::single_out(answer, next);
+        inquiry: Inquiry,
+    ) -> Result<Found> {
+        let is_allowed =
+            self.cache.is_some() && inquiry.batch.params.is_some_and(|params| params.allow_cached);
+        let (request, is_explained) =
+            (is_allowed.then(|| CacheKey::request(&inquiry.batch)), inquiry.explain.is_some());
+        let asked = convert::search_in(&collection, inquiry)?;
+        let cached = self.cached(&collection, &asked, request)?;
+        if let Some(mut answer) =
+            cached.as_ref().filter(|_| !is_explained).and_then(|(cache, key)| cache.get(key))
+        {
+            let report = answer.report.get_or_insert_default();
+            (report.from_cache, report.far) = (true, None);
+            return Ok(Found::of_batch(answer));
         }
-        let asked = convert::search_in(&collection, request)?;
-        let (answer, next) = self.find(call, &cancel, &collection, asked).await?;
-        convert::single_out(answer, next)
+        let damaged =
+            if asked.common().partial_ok { collection.missing_rows()? } else { Vec::new() };
+        let (start, until) = (self.clock.now(), until(cancel.cancel(), asked.common()));
+        let found = match asked {
+            Asked::Vectors(search, None) => {
+                let mut answer = self
+                    .called_back(call, &cancel, |done| collection.search(search, until, done))
+                    .await?;
+                keep(call, &mut answer).await;
+                convert::found_out(&collection, answer, self.since(start))?
+            }
+            // Boxed, so that searches by vectors do not carry this state.
+            Asked::Vectors(search, Some(how)) => {
+                Box::pin(self.explain(call, &cancel, &collection, search, how)).await?
+            }
+            Asked::Trees(search, round) => {
+                Box::pin(self.search_trees(call, &cancel, &collection, search, round)).await?
+            }
+        };
+        Ok(self.finished(&collection, found, damaged, cached))
     }
 
-    pub(crate) async fn search_batch(
-        &self,
-        call: &Call,
-        cancel: CancelOnDrop,
-        collection: CollectionHandle,
-        request: v1::SearchBatchRequest,
-    ) -> Result<v1::SearchBatchResponse> {
-        if convert::has_trees(&request) {
-            let asked = convert::trees_in(&collection, request)?;
-            return Ok(Box::pin(self.find_by_trees(call, &cancel, &collection, asked)).await?.0);
-        }
-        let asked = convert::batch_in(&collection, request)?;
-        Ok(self.find(call, &cancel, &collection, asked).await?.0)
-    }
-
-    /// Answers one or many queries, from the cache if that is allowed and it has them. Also returns
-    /// the next page's cursor for a single query.
-    async fn find(
-        &self,
-        call: &Call,
-        cancel: &CancelOnDrop,
-        collection: &CollectionHandle,
-        asked: SearchIn,
-    ) -> Result<(v1::SearchBatchResponse, Vec<u8>)> {
-        // Read the snapshot number before searching. If the search sees newer data, its answer is
-        // stored under a number that no later search will use.
-        let cached = self.cached(collection, asked.allow_cached.then_some(&asked.search))?;
-        if let Some(answer) = kept(cached.as_ref()) {
-            return Ok((answer, Vec::new()));
-        }
-        let missing_rows = missing_rows(collection, &asked.search)?;
-        let start = self.clock.now();
-        let mut answer: SearchAnswer = self
-            .called_back(call, cancel, |done| {
-                let until = until(cancel.cancel(), &asked.search);
-                collection.search(asked.search, until, done);
-            })
-            .await?;
-        call.keep(std::mem::take(&mut answer.memory)).await;
-        call.record().facts.lock().search = Some(answer.report);
-        let next = answer.results.first_mut().and_then(|hits| hits.next.take());
-        let answer = convert::batch_out(collection, answer, self.since(start))?;
-        Ok((self.finished(collection, answer, missing_rows, cached), next.unwrap_or_default()))
-    }
-
-    /// Like [`find`](Self::find), for trees.
-    async fn find_by_trees(
+    async fn explain(
         &self,
         call: &Call,
         cancel: &CancelOnDrop,
         collection: &CollectionHandle,
-        mut asked: TreesIn,
-    ) -> Result<(v1::SearchBatchResponse, Vec<u8>)> {
-        let cached = self.cached_trees(collection, &mut asked)?;
-        if let Some(answer) = kept(cached.as_ref()) {
-            return Ok((answer, Vec::new()));
-        }
-        let missing_rows = missing_rows(collection, &asked.search.common)?;
-        let (mut answer, took) = self.run_trees(call, cancel, collection, asked).await?;
-        call.keep(std::mem::take(&mut answer.found.memory)).await;
-        call.record().facts.lock().search = Some(answer.found.report);
-        let (answer, next) = convert::trees_out(collection, answer, took)?;
-        Ok((self.finished(collection, answer, missing_rows, cached), next))
+        search: Search,
+        how: Explain,
+    ) -> Result<Found> {
+        let until = until(cancel.cancel(), &search);
+        let plan =
+            self.called_back(call, cancel, |done| collection.explain(search, how, until, done));
+        Ok(Found::of_plan(convert::explanation_out(plan.await?)))
     }
 
-    async fn run_trees(
+    async fn search_trees(
         &self,
         call: &Call,
         cancel: &CancelOnDrop,
         collection: &CollectionHandle,
-        TreesIn { search, round, .. }: TreesIn,
-    ) -> Result<(TreeAnswer, Duration)> {
+        search: TreeSearch,
+        round: Vec<u8>,
+    ) -> Result<Found> {
         let (start, until) = (self.clock.now(), until(cancel.cancel(), &search.common));
-        let answer = self
-            .called_back(call, cancel, |done| collection.search_trees(search, &round, until, done));
-        Ok((answer.await?, self.since(start)))
-    }
-
-    async fn explain_tree(
-        &self,
-        call: &Call,
-        cancel: &CancelOnDrop,
-        collection: &CollectionHandle,
-        mut asked: TreesIn,
-    ) -> Result<v1::ExplainResponse> {
-        let in_result_cache =
-            self.cached_trees(collection, &mut asked)?.is_some_and(|(cache, key)| cache.has(&key));
-        let missing_rows = missing_rows(collection, &asked.search.common)?;
-        let is_run = asked.search.explain != Some(TreeExplain::Plan);
-        let (answer, took) = self.run_trees(call, cancel, collection, asked).await?;
-        let mut answer = convert::tree_explanation_out(answer, is_run.then_some(took));
-        if collection.row_rule().is_some() {
-            concealment::explanation(&mut answer);
+        let is_run = search.explain.as_ref().map(|how| *how != TreeExplain::Plan);
+        let mut answer = self
+            .called_back(call, cancel, |done| collection.search_trees(search, &round, until, done))
+            .await?;
+        let took = self.since(start);
+        if let Some(is_run) = is_run {
+            return Ok(Found::of_plan(convert::tree_explanation_out(
+                answer,
+                is_run.then_some(took),
+            )));
         }
-        Ok(v1::ExplainResponse { in_result_cache, missing_rows, ..answer })
+        keep(call, &mut answer.found).await;
+        convert::trees_out(collection, answer, took)
     }
 
-    /// Makes an answer fit for its caller, and keeps it in the cache.
+    /// Makes an answer fit for its caller, and keeps it in the cache. `damaged` names the segments that
+    /// it has left out.
     fn finished(
         &self,
         collection: &CollectionHandle,
-        mut answer: v1::SearchBatchResponse,
-        mut missing_rows: Vec<String>,
+        mut found: Found,
+        damaged: Vec<String>,
         cached: Option<Cached<'_>>,
-    ) -> v1::SearchBatchResponse {
+    ) -> Found {
         if collection.row_rule().is_some() {
-            concealment::search(&mut answer);
+            concealment::search(&mut found);
         }
-        missing_rows.append(&mut answer.missing_rows);
-        let answer = v1::SearchBatchResponse { missing_rows, ..answer };
-        if let Some((cache, key)) = cached {
-            if self.engine.memory_pressure() == Pressure::Calm {
-                cache.put(key, &answer);
-            } else {
-                cache.clear();
+        if let Some(plan) = &mut found.plan {
+            (plan.in_result_cache, plan.missing_rows) =
+                (cached.is_some_and(|(cache, key)| cache.has(&key)), damaged);
+            return found;
+        }
+        if !damaged.is_empty() {
+            found.batch.missing_rows.splice(..0, damaged);
+        }
+        match cached {
+            Some((cache, key)) if self.engine.memory_pressure() == Pressure::Calm => {
+                cache.put(key, &found.batch)
             }
+            Some((cache, _)) => cache.clear(),
+            None => {}
         }
-        answer
-    }
-
-    pub(crate) async fn explain(
-        &self,
-        call: &Call,
-        cancel: CancelOnDrop,
-        collection: CollectionHandle,
-        request: v1::ExplainRequest,
-    ) -> Result<v1::ExplainResponse> {
-        if let Some(asked) = convert::explained_tree_in(&collection, &request)? {
-            return self.explain_tree(call, &cancel, &collection, asked).await;
-        }
-        let (explain, search) =
-            (convert::explain_in(&request)?, convert::searched_in(&request)?.clone());
-        let asked = convert::search_in(&collection, search)?;
-        let cached = self.cached(&collection, asked.allow_cached.then_some(&asked.search))?;
-        let in_result_cache = cached.is_some_and(|(cache, key)| cache.has(&key));
-        let missing_rows = missing_rows(&collection, &asked.search)?;
-        let explanation: Explanation = self
-            .called_back(call, &cancel, |done| {
-                let until = until(cancel.cancel(), &asked.search);
-                collection.explain(asked.search, explain, until, done);
-            })
-            .await?;
-        let mut answer = convert::explanation_out(explanation);
-        if collection.row_rule().is_some() {
-            concealment::explanation(&mut answer);
-        }
-        Ok(v1::ExplainResponse { in_result_cache, missing_rows, ..answer })
+        found
     }
 
     /// The cache and the key of a search, if its answer may be kept.
     fn cached(
         &self,
         collection: &CollectionHandle,
-        allowed: Option<&Search>,
+        asked: &Asked,
+        request: Option<Vec<u8>>,
     ) -> Result<Option<Cached<'_>>> {
-        let Some((cache, search)) = self.cache.as_ref().zip(allowed) else {
-            return Ok(None);
-        };
+        let Some((cache, request)) = self.cache.as_ref().zip(request) else { return Ok(None) };
         let rule = collection.row_rule();
         // Rows that expire and rules that read the clock change answers without a write.
-        if collection.spec.ttl.is_some() || rule.is_some_and(|rule| rule.expression.uses_now()) {
+        if !asked.is_reusable()
+            || collection.spec.ttl.is_some()
+            || rule.is_some_and(|rule| rule.expression.uses_now())
+        {
             return Ok(None);
         }
-        let key = CacheKey::new(collection, collection.view_number()?, search);
-        Ok(Some((cache, key.under(rule))))
-    }
-
-    fn cached_trees(
-        &self,
-        collection: &CollectionHandle,
-        asked: &mut TreesIn,
-    ) -> Result<Option<Cached<'_>>> {
-        let trees = asked.cache_key.take();
-        let cached = self.cached(collection, trees.as_ref().map(|_| &asked.search.common))?;
-        Ok(cached.zip(trees).map(|((cache, key), trees)| (cache, key.of_trees(trees))))
+        // The number is read before the search. If that sees newer data, its answer is stored under a
+        // number that no later search will use.
+        let key = CacheKey::new(collection, collection.view_number()?, request);
+        Ok(Some((cache, key.under([asked.common().filter.as_ref(), rule]))))
     }
 
     fn since(&self, start: Instant) -> Duration {
@@ -219,21 +154,14 @@ impl Local {
     }
 }
 
-/// The damaged segments that a search leaves out, if it accepts a partial answer.
-fn missing_rows(collection: &CollectionHandle, search: &Search) -> Result<Vec<String>> {
-    if search.partial_ok { collection.missing_rows() } else { Ok(Vec::new()) }
+/// Gives the request the answer's memory and its report.
+async fn keep(call: &Call, answer: &mut SearchAnswer) {
+    call.keep(std::mem::take(&mut answer.memory)).await;
+    call.record().facts.lock().search = Some(answer.report);
 }
 
 /// The engine's deadline. If partial answers are allowed, it is early enough for one to arrive in
 /// time.
 fn until(cancel: &Cancel, search: &Search) -> Cancel {
     if search.partial_ok { cancel.keeping_back(ANSWER_TIME_MAX) } else { cancel.clone() }
-}
-
-/// The answer that the cache has.
-fn kept(cached: Option<&Cached<'_>>) -> Option<v1::SearchBatchResponse> {
-    let mut answer = cached.and_then(|(cache, key)| cache.get(key))?;
-    let report = answer.report.get_or_insert_default();
-    (report.from_cache, report.far) = (true, None);
-    Some(answer)
 }

@@ -86,12 +86,13 @@ impl Collector {
             Some("https") => true,
             _ => return Err(wrong("has neither http:// nor https://")),
         };
-        let way = match endpoint.uri().path().len() > 1 {
-            true => {
-                http_client(has_tls, authority).map(|client| Way::Http(client, given.to_owned()))
-            }
-            false => with_tls(endpoint, has_tls, authority).map(|of| Way::Grpc(Box::new(of))),
-        };
+        let way =
+            match endpoint.uri().path().len() > 1 {
+                true => http_client(has_tls, authority)
+                    .map(|client| Way::Http(client, given.to_owned())),
+                false => with_tls(endpoint, has_tls, authority)
+                    .map(|endpoint| Way::Grpc(Box::new(endpoint))),
+            };
         let of_variable = || config.variables.as_ref().map(lines_of);
         let headers = read("traces.headers_file", &config.headers_file)?.or_else(of_variable);
         Ok(Self {

@@ -20,14 +20,18 @@ impl Monitor {
         };
         let (activity, memory, level) =
             (engine.activity(), engine.memory_components(), engine.level());
-        let tiers = engine.tier_figures().map(|of| TierSigns {
-            l1_bytes: of.l1_bytes,
-            l1_capacity_bytes: of.l1_capacity_bytes,
-            l2_capacity_bytes: of.l2.capacity_bytes,
-            failure: of.failure,
-            unreadable: of.unreadable.into_iter().map(|of| (of.collection, of.reason)).collect(),
-            barrier: of.barrier,
-            upload_failure: of.upload_failure,
+        let tiers = engine.tier_figures().map(|tiers| TierSigns {
+            l1_bytes: tiers.l1_bytes,
+            l1_capacity_bytes: tiers.l1_capacity_bytes,
+            l2_capacity_bytes: tiers.l2.capacity_bytes,
+            failure: tiers.failure,
+            unreadable: tiers
+                .unreadable
+                .into_iter()
+                .map(|file| (file.collection, file.reason))
+                .collect(),
+            barrier: tiers.barrier,
+            upload_failure: tiers.upload_failure,
         });
         let node = NodeSigns {
             search_threads: activity.search_threads,
@@ -35,7 +39,7 @@ impl Monitor {
             uncounted_bytes: memory
                 .iter()
                 .filter(|(name, _)| *name == "everything else")
-                .map(|of| of.1)
+                .map(|share| share.1)
                 .sum(),
             memory,
             memory_limit_bytes: activity.memory_limit_bytes,
@@ -81,27 +85,27 @@ pub(crate) fn cluster_signs(engine: &Engine) -> ClusterSigns {
         return ClusterSigns::default();
     }
     let (status, clocks) = (engine.cluster_status(), engine.clock_distances());
-    let member = |of: &vicinal_engine::NodeStatus| MemberSigns {
-        node: of.node,
-        zone: of.contact.zone.clone(),
-        silence: (of.state == NodeState::Away)
-            .then(|| format!("It has not reported for {} s.", of.silent.as_secs())),
+    let member = |node: &vicinal_engine::NodeStatus| MemberSigns {
+        node: node.node,
+        zone: node.contact.zone.clone(),
+        silence: (node.state == NodeState::Away)
+            .then(|| format!("It has not reported for {} s.", node.silent.as_secs())),
         broken_links: status
             .broken_links
             .iter()
-            .filter(|it| it.from == of.node)
+            .filter(|it| it.from == node.node)
             .map(ToString::to_string)
             .collect(),
         clock_nanos: clocks
             .iter()
-            .find(|(node, _)| *node == of.node)
+            .find(|(other, _)| *other == node.node)
             .map_or(0, |(_, apart)| micros(*apart).saturating_mul(1_000)),
         load: None,
     };
-    let shard = |of: &vicinal_engine::ShardStatus| ShardSigns {
-        shard: of.shard,
-        has_majority: of.has_majority,
-        voters: of.replicas.iter().filter(|it| it.votes).map(|it| it.node).collect(),
+    let shard = |shard: &vicinal_engine::ShardStatus| ShardSigns {
+        shard: shard.shard,
+        has_majority: shard.has_majority,
+        voters: shard.replicas.iter().filter(|it| it.votes).map(|it| it.node).collect(),
     };
     ClusterSigns {
         nodes: status.nodes.iter().map(member).collect(),

@@ -75,7 +75,7 @@ impl Exports {
             }
             let is_full = batch.traces >= BATCH_TRACES_MAX || batch.span_count() >= BATCH_SPANS_MAX;
             if batch.traces > 0 && (is_due || is_full || is_over) {
-                self.export((collector, &mut channel), std::mem::take(&mut batch), queue).await;
+                self.export(collector, &mut channel, std::mem::take(&mut batch), queue).await;
             }
             if is_over {
                 return self.ended.notify_one();
@@ -97,7 +97,8 @@ impl Exports {
 
     async fn export(
         &self,
-        (collector, channel): (&Collector, &mut Option<Channel>),
+        collector: &Collector,
+        channel: &mut Option<Channel>,
         batch: Batch,
         queue: &TraceQueue,
     ) {
@@ -113,9 +114,12 @@ impl Exports {
         let failure = match answer {
             Ok(answer) => {
                 self.count.fetch_add(traces, Ordering::Relaxed);
-                let partial = answer.partial_success.filter(|of| of.rejected_spans > 0);
-                partial.map(|of| {
-                    format!("it rejected {} spans: {}", of.rejected_spans, of.error_message)
+                let partial = answer.partial_success.filter(|partial| partial.rejected_spans > 0);
+                partial.map(|partial| {
+                    format!(
+                        "it rejected {} spans: {}",
+                        partial.rejected_spans, partial.error_message
+                    )
                 })
             }
             Err(Refusal { reason, .. }) => {

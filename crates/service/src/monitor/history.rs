@@ -39,8 +39,8 @@ impl History {
         self.rows_written += rows_written;
         workload.keep_busiest(BUSIEST);
         let recall = (
-            rpcs.iter().map(|of| of.recall_sum).sum(),
-            rpcs.iter().map(|of| of.recall_count).sum(),
+            rpcs.iter().map(|rpc| rpc.recall_sum).sum(),
+            rpcs.iter().map(|rpc| rpc.recall_count).sum(),
         );
         self.seconds.drain(..(self.seconds.len() + 1).saturating_sub(SECONDS_MAX));
         self.seconds.push_back(Second { moment, workload, recall });
@@ -85,9 +85,9 @@ impl History {
                 scrape.add(name, &[], sum / count as f64);
             }
         };
-        ratio("vicinal_recall_expected", |of| of.recall);
-        ratio("vicinal_plan_error_ratio", |of| {
-            (of.moment.real_nanos as f64, of.moment.predicted_nanos)
+        ratio("vicinal_recall_expected", |window| window.recall);
+        ratio("vicinal_plan_error_ratio", |window| {
+            (window.moment.real_nanos as f64, window.moment.predicted_nanos)
         });
     }
 }

@@ -59,7 +59,7 @@ impl Monitor {
             disk_bytes: process::disk_bytes(),
             traffic: self.connections.traffic(),
             results: self.local.result_cache_figures().unwrap_or_default(),
-            far: engine.tier_figures().map(|of| of.reads).unwrap_or_default(),
+            far: engine.tier_figures().map(|tiers| tiers.reads).unwrap_or_default(),
             traces: self.exports.count(),
             traces_dropped: self.records.views.traces.dropped(),
         }
@@ -98,19 +98,22 @@ impl Monitor {
         if matches!(engine.standing(), Standing::Member) {
             let status = engine.cluster_status();
             let own = |shard: &vicinal_engine::ShardStatus| {
-                Some((shard.shard, shard.replicas.iter().find(|of| of.node == status.node)?.lag))
+                Some((
+                    shard.shard,
+                    shard.replicas.iter().find(|replica| replica.node == status.node)?.lag,
+                ))
             };
             self.history.lock().push_lags(status.shards.iter().filter_map(own).collect());
         }
     }
 
     fn resources(&self, before: &Counters, now: &Counters) -> v1::Resources {
-        let caches = |of: &Counters| {
+        let caches = |counts: &Counters| {
             [
-                ("result", of.results),
-                ("filter", of.activity.filter_cache),
-                ("l1", of.far.l1),
-                ("l2", of.far.l2),
+                ("result", counts.results),
+                ("filter", counts.activity.filter_cache),
+                ("l1", counts.far.l1),
+                ("l2", counts.far.l2),
             ]
         };
         let cache = |((name, now), (_, before)): ((&str, LevelFigures), (_, LevelFigures))| {
@@ -136,7 +139,7 @@ impl Monitor {
             connections: self.connections.open() as u64,
             connections_opened: now.traffic.opened - before.traffic.opened,
             requests_in_flight: self.records.views.in_flight_count(),
-            caches: caches.filter(|of| of.hits + of.misses > 0).collect(),
+            caches: caches.filter(|cache| cache.hits + cache.misses > 0).collect(),
         }
     }
 }
@@ -144,21 +147,21 @@ impl Monitor {
 fn moment(before: &Counters, now: &Counters, window: &v1::Window, tally: &Tally) -> Moment {
     let nanos = |now: Duration, before| micros(now.saturating_sub(before)).saturating_mul(1_000);
     let (jobs, log, log_before) = (&now.activity.jobs, now.activity.log, before.activity.log);
-    let searches = window.rpcs.iter().find(|of| of.rpc == "Search.Search");
-    let builds = |of: &vicinal_engine::Jobs| {
-        of.running > 0 && ["build", "side_build", "merge"].contains(&of.kind)
+    let searches = window.rpcs.iter().find(|rpc| rpc.rpc == "Search.Search");
+    let builds = |jobs: &vicinal_engine::Jobs| {
+        jobs.running > 0 && ["build", "side_build", "merge"].contains(&jobs.kind)
     };
     Moment {
         cpu_nanos: nanos(now.cpu, before.cpu),
         throttled_nanos: nanos(now.throttled, before.throttled),
         memory_bytes: now.activity.memory_bytes,
         disk_free_bytes: now.activity.disk_free_bytes.unwrap_or(0),
-        flushes_waiting: jobs.iter().filter(|of| of.kind == "flush").map(|of| of.waiting).sum(),
+        flushes_waiting: jobs.iter().filter(|job| job.kind == "flush").map(|job| job.waiting).sum(),
         is_building: jobs.iter().any(builds),
-        requests: window.rpcs.iter().map(|of| of.requests).sum(),
+        requests: window.rpcs.iter().map(|rpc| rpc.requests).sum(),
         shed: tally.shed,
-        searches: searches.map_or(0, |of| of.requests),
-        search_p99_nanos: searches.map_or(0, |of| of.p99_us.saturating_mul(1_000)),
+        searches: searches.map_or(0, |rpc| rpc.requests),
+        search_p99_nanos: searches.map_or(0, |rpc| rpc.p99_us.saturating_mul(1_000)),
         predicted_nanos: tally.predicted_nanos,
         real_nanos: tally.real_nanos,
         syncs: log.syncs - log_before.syncs,

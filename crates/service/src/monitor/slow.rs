@@ -51,7 +51,7 @@ impl SlowLog {
 
 fn log(entry: &v1::SlowEntry) {
     let phases: Vec<_> =
-        entry.phases.iter().map(|of| format!("{}={}", of.phase, of.took_us)).collect();
+        entry.phases.iter().map(|phase| format!("{}={}", phase.phase, phase.took_us)).collect();
     let way = entry.plan.first().and_then(|segment| segment.ways.first());
     tracing::info!(
         request_id = %entry.request_id,
@@ -61,7 +61,7 @@ fn log(entry: &v1::SlowEntry) {
         took_us = entry.took_us,
         predicted_us = entry.predicted_us,
         phases_us = phases.join(" "),
-        way = way.map(|of| of.way.as_str()),
+        way = way.map(|plan| plan.way.as_str()),
         filter = Some(entry.filter.as_str()).filter(|text| !text.is_empty()),
         "slow"
     );
@@ -78,8 +78,8 @@ pub(super) fn entry(node: NodeId, request: SlowRequest) -> v1::SlowEntry {
         trace_id: if has_trace { format!("{:032x}", ended.trace.id) } else { String::new() },
         rpc: ended.rpc.name().to_owned(),
         caller,
-        database: collection.map(|of| of.database.clone()).unwrap_or_default(),
-        collection: collection.map(|of| of.spec.name.clone()).unwrap_or_default(),
+        database: collection.map(|found| found.database.clone()).unwrap_or_default(),
+        collection: collection.map(|found| found.spec.name.clone()).unwrap_or_default(),
         code: code_name(ended.code).to_owned(),
         took_us: micros(ended.journal.total()),
         predicted_us: ended.notes.predicted_nanos.div_ceil(1_000),
@@ -110,7 +110,8 @@ pub(super) fn attempt_out(ended: &Ended, attempt: &Attempt) -> v1::SlowAttempt {
 fn without_values(form: v1::filter::Form) -> String {
     // An error would quote the filter.
     let parsed = convert::filter_in(v1::Filter { form: Some(form), ..Default::default() }).ok();
-    let Some(masked) = parsed.and_then(|of| Expression::new(masked(of.expression.root())).ok())
+    let Some(masked) =
+        parsed.and_then(|filter| Expression::new(masked(filter.expression.root())).ok())
     else {
         return "?".to_owned();
     };

@@ -134,10 +134,10 @@ impl Writer<'_> {
             count("vicinal.request_bytes", self.ended.bytes),
             attribute("vicinal.slow", Value::BoolValue(self.ended.is_slow)),
         ];
-        if let Some(of) = &self.ended.collection {
+        if let Some(collection) = &self.ended.collection {
             attributes.extend([
-                text("db.namespace", &of.database),
-                text("db.collection.name", &of.spec.name),
+                text("db.namespace", &collection.database),
+                text("db.collection.name", &collection.spec.name),
             ]);
         }
         if let Some(report) = &self.ended.search {

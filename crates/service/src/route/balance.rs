@@ -98,7 +98,8 @@ impl Loads {
                 (!avoided.contains(node), is_wanted, *count)
             };
             let best = counts.iter().map(rank).max();
-            let best = counts.iter().filter(|of| Some(rank(*of)) == best).map(|(node, _)| *node);
+            let best =
+                counts.iter().filter(|count| Some(rank(*count)) == best).map(|(node, _)| *node);
             let node = choice.among(&best.collect::<Vec<_>>());
             let taken = offers.extract_if(.., |(_, nodes)| nodes.contains(&node));
             shares.push((node, taken.map(|(shard, _)| shard).collect()));
@@ -187,7 +188,8 @@ mod tests {
     fn cover(
         loads: &Loads,
         places: &[&[u64]],
-        (policy, turn): (Policy, usize),
+        policy: Policy,
+        turn: usize,
         now: Instant,
     ) -> Vec<(u64, Vec<u64>)> {
         let offer = |(shard, nodes): (u64, &&[u64])| {
@@ -195,19 +197,21 @@ mod tests {
         };
         let choice = Choice { policy, collection: CollectionId(1), own: NodeId(1), turn };
         let shares = loads.cover((0..).zip(places).map(offer).collect(), choice, now).into_iter();
-        shares.map(|(node, shards)| (node.0, shards.iter().map(|of| of.0).collect())).collect()
+        shares
+            .map(|(node, shards)| (node.0, shards.iter().map(|shard| shard.0).collect()))
+            .collect()
     }
 
     /// The nodes that six reads of a shard with three replicas go to.
     fn chosen(loads: &Loads, policy: Policy, now: Instant) -> Vec<u64> {
-        (0..6).map(|turn| cover(loads, &[&[1, 2, 3]], (policy, turn), now)[0].0).collect()
+        (0..6).map(|turn| cover(loads, &[&[1, 2, 3]], policy, turn, now)[0].0).collect()
     }
 
     #[test]
     fn as_few_nodes_as_possible_are_asked_unless_the_read_is_placed() {
         let (loads, now) = (Loads::default(), SystemClock.now());
         let check = |places: &[&[u64]], policy, expected: &[(u64, Vec<u64>)]| {
-            assert_eq!(cover(&loads, places, (policy, 0), now), expected);
+            assert_eq!(cover(&loads, places, policy, 0, now), expected);
         };
         check(&[&[1, 2], &[2, 3], &[2, 4]], Policy::Least, &[(2, vec![0, 1, 2])]);
         check(&[&[1, 2], &[2, 3], &[2, 4]], Policy::Own, &[(1, vec![0]), (2, vec![1, 2])]);
@@ -243,7 +247,7 @@ mod tests {
         let (loads, now) = (Loads::default(), SystemClock.now());
         let fixed = chosen(&loads, Policy::Fixed, now);
         loads.note_failure(NodeId(1), now);
-        let shares = cover(&loads, &[&[1, 2], &[1]], (Policy::Own, 0), now);
+        let shares = cover(&loads, &[&[1, 2], &[1]], Policy::Own, 0, now);
         assert_eq!(shares, [(2, vec![0]), (1, vec![1])]);
         loads.note_failure(NodeId(fixed[0]), now);
         assert_eq!(chosen(&loads, Policy::Fixed, now), fixed);
@@ -255,7 +259,7 @@ mod tests {
         let (loads, now) = (Loads::default(), SystemClock.now());
         let mut counts = [0; 3];
         for key in 0..300 {
-            let node = |nodes| cover(&loads, &[nodes], (Policy::Hash(HashKey(key)), 0), now)[0].0;
+            let node = |nodes| cover(&loads, &[nodes], Policy::Hash(HashKey(key)), 0, now)[0].0;
             let before = node(&[1, 2, 3]);
             assert!(before == 3 || node(&[1, 2]) == before);
             counts[usize::try_from(before).expect("small") - 1] += 1;

@@ -1,14 +1,15 @@
 //! Calls the public API of another node over its peer port.
 
-use super::method::Line;
+use super::read::{Line, Read};
 use super::{Job, Router};
-use crate::local::Boxed;
+use crate::convert::{Found, Inquiry};
+use crate::local::{Boxed, Flow, StatsOf};
 use bytes::Bytes;
 use http::uri::PathAndQuery;
 use prost::Message;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tokio_stream::{Stream, StreamExt as _};
+use tokio_stream::StreamExt as _;
 use tonic::client::Grpc;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
@@ -18,6 +19,14 @@ use vicinal_gate::{Call, ForwardHeader, TOOK_US, WORK};
 use vicinal_transport::status::error_of;
 use vicinal_types::{Cancel, Error, NodeId, Stopped};
 
+/// The node that a request goes to.
+#[derive(Clone, Copy)]
+pub(super) struct Recipient {
+    pub(super) node: NodeId,
+    /// Whether another node has the same request, and is slow.
+    pub(super) is_hedge: bool,
+}
+
 /// How a request to a replica ended.
 pub(super) enum Outcome<A> {
     /// With the mean round trip to the node.
@@ -26,15 +35,15 @@ pub(super) enum Outcome<A> {
     Unreached,
 }
 
-impl<Q, A> Job<'_, Q, A> {
+impl Job<'_> {
     /// Asks another node for its share.
-    pub(super) async fn forward(
+    pub(super) async fn forward<Q: Read>(
         &self,
-        (node, is_hedge): (NodeId, bool),
+        Recipient { node, is_hedge }: Recipient,
         header: &ForwardHeader,
         cancel: &Cancel,
         request: Q,
-    ) -> Outcome<A> {
+    ) -> Outcome<Q::Answer> {
         let span = self.call.begin_attempt(node, &header.shards, is_hedge);
         let mut request = Request::new(request);
         if let Ok(mut parent) = AsciiMetadataValue::try_from(self.call.record().trace.header(span))
@@ -43,11 +52,13 @@ impl<Q, A> Job<'_, Q, A> {
             request.metadata_mut().insert("traceparent", parent);
         }
         let state = self.call.record().facts.lock().trace_state.clone();
-        if let Some(state) = state.and_then(|of| AsciiMetadataValue::try_from(of.as_bytes()).ok()) {
+        if let Some(state) =
+            state.and_then(|state| AsciiMetadataValue::try_from(state.as_bytes()).ok())
+        {
             request.metadata_mut().insert("tracestate", state);
         }
         let mut work = Bytes::new();
-        let outcome = self.send(node, header, cancel, (request, &mut work)).await;
+        let outcome = self.send(node, header, cancel, request, &mut work).await;
         let word = match outcome {
             Outcome::Answered(..) => "answered",
             Outcome::Refused(_) => "refused",
@@ -58,13 +69,14 @@ impl<Q, A> Job<'_, Q, A> {
     }
 
     /// Sends the request, and leaves in `work` what the node tells of its time.
-    async fn send(
+    async fn send<Q: Read>(
         &self,
         node: NodeId,
         header: &ForwardHeader,
         cancel: &Cancel,
-        (mut request, work): (Request<Q>, &mut Bytes),
-    ) -> Outcome<A> {
+        mut request: Request<Q>,
+        work: &mut Bytes,
+    ) -> Outcome<Q::Answer> {
         let router = self.router;
         let Some(Ok(channel)) = router.peers.as_ref().map(|peers| peers.channel(node)) else {
             return Outcome::Unreached;
@@ -78,15 +90,18 @@ impl<Q, A> Job<'_, Q, A> {
             Line { node, channel, message_bytes: router.local.message_bytes },
             router.local.clock.now(),
         );
-        let response = match (self.method.send)(line, request).await {
+        let response = match Q::send(request, line).await {
             Ok(response) => response,
             Err(_) if cancel.check().is_err() => {
                 return Outcome::Refused(Stopped::Deadline.into());
             }
             Err(status) => return error_of(&status).map_or(Outcome::Unreached, Outcome::Refused),
         };
-        *work =
-            response.metadata().get_bin(WORK).and_then(|of| of.to_bytes().ok()).unwrap_or_default();
+        *work = response
+            .metadata()
+            .get_bin(WORK)
+            .and_then(|work| work.to_bytes().ok())
+            .unwrap_or_default();
         let there = response.metadata().get(TOOK_US).and_then(|us| us.to_str().ok()?.parse().ok());
         let network = router
             .local
@@ -138,11 +153,41 @@ where
     ready(line).await?.unary(request, path, SizedCodec::default()).await
 }
 
+/// Sends a search by the call that it came in.
+pub(super) async fn search(
+    line: Line,
+    request: Request<Inquiry>,
+) -> Result<Response<Found>, Status> {
+    Ok(if request.get_ref().explain.is_some() {
+        unary(line, "/vicinal.v1.Search/Explain", request.map(Inquiry::into_explain))
+            .await?
+            .map(Found::of_plan)
+    } else if request.get_ref().is_batch {
+        unary(line, "/vicinal.v1.Search/SearchBatch", request.map(|inquiry| inquiry.batch))
+            .await?
+            .map(Found::of_batch)
+    } else {
+        unary(line, "/vicinal.v1.Search/Search", request.map(Inquiry::into_search))
+            .await?
+            .map(Found::of_search)
+    })
+}
+
+/// Asks for the figures of the collection that the header names.
+pub(super) async fn stats(
+    line: Line,
+    request: Request<StatsOf>,
+) -> Result<Response<v1::CollectionStats>, Status> {
+    let answer =
+        unary(line, "/vicinal.v1.Admin/Stats", request.map(|_| v1::StatsRequest {})).await?;
+    Ok(answer.map(|mut all: v1::StatsResponse| all.collections.pop().unwrap_or_default()))
+}
+
 /// Begins an export, and returns its first message and the stream of the others.
 pub(super) async fn export(
     line: Line,
     request: Request<v1::ExportRequest>,
-) -> Result<Response<(v1::ExportResponse, impl Stream<Item = Page> + Send + 'static)>, Status> {
+) -> Result<Response<Flow>, Status> {
     let (node, path) = (line.node, PathAndQuery::from_static("/vicinal.v1.Rows/Export"));
     let answer = ready(line).await?.server_streaming(request, path, SizedCodec::default()).await?;
     let (metadata, mut pages, extensions) = answer.into_parts();
@@ -156,10 +201,8 @@ pub(super) async fn export(
         };
         page.map_err(|status| error_of(&status).unwrap_or_else(broke))
     });
-    Ok(Response::from_parts(metadata, (head, pages), extensions))
+    Ok(Response::from_parts(metadata, Flow { head, pages: vec![Box::pin(pages)] }, extensions))
 }
-
-type Page = Result<v1::ExportResponse, Error>;
 
 async fn ready(line: Line) -> Result<Grpc<Channel>, Status> {
     let mut grpc = Grpc::new(line.channel).max_decoding_message_size(line.message_bytes);

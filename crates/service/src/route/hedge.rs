@@ -1,6 +1,6 @@
 //! A node's hedges: one budget for all searches, and their times by collection and kind.
 
-use super::method::Kind;
+use super::read::Kind;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::time::Duration;

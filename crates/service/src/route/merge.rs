@@ -1,21 +1,22 @@
 //! Merging the answers of a collection's parts into the answer that one node would give.
 //!
-//! A part is the set of shards that one node reads. Each function here gets a request, and says
-//! what to ask all parts and what to do with their answers. It sends nothing itself. The caller
+//! A part is the set of shards that one node reads. Each function here gets a request, and at least
+//! one answer of the parts. A search may ask them several times. The caller
 //! chooses the nodes, and adds what it knows about them to the merged answer.
 
 mod columns;
 mod explain;
 mod far;
+mod reports;
+mod rounds;
 mod search;
 mod tenants;
 
 #[cfg(test)]
 mod tests;
-mod trees;
 
+pub(crate) use search::search;
 pub(crate) use tenants::list_tenants;
-pub(crate) use trees::{explain, search, search_batch};
 
 use crate::convert;
 use columns::Block;
@@ -24,70 +25,39 @@ use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, MergedPage};
 use vicinal_types::{Error, Result};
 
-/// What a merge needs next.
-pub(crate) enum Step<'a, Q, A> {
-    /// Send this request to all parts, and pass on their answers in any order.
-    Ask(Q, Then<'a, Q, A>),
-    Done(A),
-}
-
-type Then<'a, Q, A> = Box<dyn FnOnce(Vec<A>) -> Result<Step<'a, Q, A>> + Send + 'a>;
-
-/// The first step of a merge, unless the request is wrong.
-pub(crate) type Begun<'a, Q, A> = Result<Step<'a, Q, A>>;
-
-/// Asks all parts, and goes on with at least one answer.
-fn ask<'a, Q, A>(
-    request: Q,
-    then: impl FnOnce(Vec<A>) -> Result<Step<'a, Q, A>> + Send + 'a,
-) -> Begun<'a, Q, A> {
-    Ok(Step::Ask(request, Box::new(|answers| then(answered(answers)?))))
-}
-
-/// A merge of one round.
-pub(crate) fn once<'a, Q, A>(
-    request: Q,
-    merge: impl FnOnce(Vec<A>) -> Result<A> + Send + 'a,
-) -> Begun<'a, Q, A> {
-    ask(request, |answers| merge(answers).map(Step::Done))
-}
-
 /// Reads rows by id. Every part gets all ids, and finds those of its own shards.
 pub(crate) fn get(
     _: &CollectionHandle,
     request: v1::GetRequest,
-) -> Begun<'_, v1::GetRequest, v1::GetResponse> {
-    let asked = request.ids.clone();
-    once(request, move |answers: Vec<v1::GetResponse>| {
-        let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
-        let mut places = HashMap::new();
-        for (part, block) in blocks.iter().enumerate() {
-            places.extend(block.ids.iter().enumerate().map(|(row, id)| (*id, (part, row))));
-        }
-        let found =
-            convert::ids_of(asked.as_ref()).into_iter().filter_map(|id| places.get(&id).copied());
-        let found = Vec::from_iter(found);
-        let version = |(part, row): &(usize, usize)| answers[*part].versions.get(*row).cloned();
-        Ok(v1::GetResponse {
-            versions: found.iter().map(version).collect::<Option<_>>().unwrap_or_default(),
-            rows: Some(columns::take(&blocks, &found)?),
-            missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
-            ..Default::default()
-        })
+    answers: Vec<v1::GetResponse>,
+) -> Result<v1::GetResponse> {
+    let blocks: Vec<_> = answers.iter().map(|part| Block::of_rows(part.rows.as_ref())).collect();
+    let mut places = HashMap::new();
+    for (part, block) in blocks.iter().enumerate() {
+        places.extend(block.ids.iter().enumerate().map(|(row, id)| (*id, (part, row))));
+    }
+    let found =
+        convert::ids_of(request.ids.as_ref()).into_iter().filter_map(|id| places.get(&id).copied());
+    let found = Vec::from_iter(found);
+    let version = |(part, row): &(usize, usize)| answers[*part].versions.get(*row).cloned();
+    Ok(v1::GetResponse {
+        versions: found.iter().map(version).collect::<Option<_>>().unwrap_or_default(),
+        rows: Some(columns::take(&blocks, &found)?),
+        missing_rows: lines(answers.iter().map(|part| &part.missing_rows)),
+        ..Default::default()
     })
 }
 
 /// Counts rows.
-pub(crate) fn count(
+pub(crate) fn count<Q>(
     _: &CollectionHandle,
-    request: v1::CountRequest,
-) -> Begun<'_, v1::CountRequest, v1::CountResponse> {
-    once(request, move |answers: Vec<v1::CountResponse>| {
-        Ok(v1::CountResponse {
-            rows: answers.iter().map(|of| of.rows).sum(),
-            missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
-            ..Default::default()
-        })
+    _: Q,
+    answers: Vec<v1::CountResponse>,
+) -> Result<v1::CountResponse> {
+    Ok(v1::CountResponse {
+        rows: answers.iter().map(|part| part.rows).sum(),
+        missing_rows: lines(answers.iter().map(|part| &part.missing_rows)),
+        ..Default::default()
     })
 }
 
@@ -95,19 +65,18 @@ pub(crate) fn count(
 pub(crate) fn scroll(
     collection: &CollectionHandle,
     request: v1::ScrollRequest,
-) -> Begun<'_, v1::ScrollRequest, v1::ScrollResponse> {
-    let scroll = convert::scroll_in(request.clone())?;
-    once(request, move |answers: Vec<v1::ScrollResponse>| {
-        let marks: Vec<_> = answers.iter().map(|of| &of.next[..]).collect();
-        let MergedPage { rows, next } = collection.merge_scrolled(&scroll, &marks)?;
-        let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
-        Ok(v1::ScrollResponse {
-            rows: Some(columns::take(&blocks, &rows)?),
-            keys: tenants::take(&Vec::from_iter(answers.iter().map(|of| of.keys.as_ref())), &rows)?,
-            next: next.unwrap_or_default(),
-            missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
-            ..Default::default()
-        })
+    answers: Vec<v1::ScrollResponse>,
+) -> Result<v1::ScrollResponse> {
+    let scroll = convert::scroll_in(request)?;
+    let marks: Vec<_> = answers.iter().map(|part| &part.next[..]).collect();
+    let MergedPage { rows, next } = collection.merge_scrolled(&scroll, &marks)?;
+    let blocks: Vec<_> = answers.iter().map(|part| Block::of_rows(part.rows.as_ref())).collect();
+    Ok(v1::ScrollResponse {
+        rows: Some(columns::take(&blocks, &rows)?),
+        keys: tenants::take(&Vec::from_iter(answers.iter().map(|part| part.keys.as_ref())), &rows)?,
+        next: next.unwrap_or_default(),
+        missing_rows: lines(answers.iter().map(|part| &part.missing_rows)),
+        ..Default::default()
     })
 }
 
@@ -131,47 +100,45 @@ pub(crate) fn joined_keys(pages: &[Option<v1::ColumnValues>]) -> Result<Option<v
 pub(crate) fn aggregate(
     collection: &CollectionHandle,
     request: v1::AggregateRequest,
-) -> Begun<'_, v1::AggregateRequest, v1::AggregateResponse> {
-    let aggregate = convert::aggregate_in(request.clone())?;
-    once(request, move |answers: Vec<v1::AggregateResponse>| {
-        let missing_rows = lines(answers.iter().map(|of| &of.missing_rows));
-        let parts = answers.into_iter().map(convert::aggregated_in).collect::<Result<_>>()?;
-        let merged = convert::aggregated_out(aggregate.merge(collection, parts)?);
-        Ok(v1::AggregateResponse { missing_rows, ..merged })
-    })
+    answers: Vec<v1::AggregateResponse>,
+) -> Result<v1::AggregateResponse> {
+    let aggregate = convert::aggregate_in(request)?;
+    let missing_rows = lines(answers.iter().map(|part| &part.missing_rows));
+    let parts = answers.into_iter().map(convert::aggregated_in).collect::<Result<_>>()?;
+    let merged = convert::aggregated_out(aggregate.merge(collection, parts)?);
+    Ok(v1::AggregateResponse { missing_rows, ..merged })
 }
 
 /// Seals the growing segments.
 pub(crate) fn flush(
     _: &CollectionHandle,
-    request: v1::FlushRequest,
-) -> Begun<'_, v1::FlushRequest, v1::FlushResponse> {
-    once(request, move |answers: Vec<v1::FlushResponse>| {
-        Ok(v1::FlushResponse { sealed_segments: answers.iter().map(|of| of.sealed_segments).sum() })
-    })
+    _: v1::FlushRequest,
+    answers: Vec<v1::FlushResponse>,
+) -> Result<v1::FlushResponse> {
+    Ok(v1::FlushResponse { sealed_segments: answers.iter().map(|part| part.sealed_segments).sum() })
 }
 
 /// Describes a collection. The answer for a shard that was not reached has only `shards`.
 pub(crate) fn describe(
     _: &CollectionHandle,
-    request: v1::DescribeCollectionRequest,
-) -> Begun<'_, v1::DescribeCollectionRequest, v1::DescribeCollectionResponse> {
-    once(request, move |mut answers: Vec<v1::DescribeCollectionResponse>| {
-        let first = answers.iter().position(|of| of.spec.is_some()).unwrap_or(0);
-        let mut all = answers.swap_remove(first);
-        for part in answers {
-            all.rows += part.rows;
-            all.log_bytes += part.log_bytes;
-            all.fully_indexed &= part.fully_indexed;
-            all.segments.extend(part.segments);
-            all.shards.extend(part.shards);
-            all.queries = all.queries.into_iter().chain(part.queries).reduce(both_mixes);
-        }
-        all.shards.sort_by_key(|shard| shard.first_slot);
-        let slots: HashMap<_, _> = all.shards.iter().map(|of| (of.shard, of.first_slot)).collect();
-        all.segments.sort_by_key(|segment| slots.get(&segment.shard).copied());
-        Ok(all)
-    })
+    _: v1::DescribeCollectionRequest,
+    mut answers: Vec<v1::DescribeCollectionResponse>,
+) -> Result<v1::DescribeCollectionResponse> {
+    let first = answers.iter().position(|part| part.spec.is_some()).unwrap_or(0);
+    let mut all = answers.swap_remove(first);
+    for part in answers {
+        all.rows += part.rows;
+        all.log_bytes += part.log_bytes;
+        all.fully_indexed &= part.fully_indexed;
+        all.segments.extend(part.segments);
+        all.shards.extend(part.shards);
+        all.queries = all.queries.into_iter().chain(part.queries).reduce(both_mixes);
+    }
+    all.shards.sort_by_key(|shard| shard.first_slot);
+    let slots: HashMap<_, _> =
+        all.shards.iter().map(|shard| (shard.shard, shard.first_slot)).collect();
+    all.segments.sort_by_key(|segment| slots.get(&segment.shard).copied());
+    Ok(all)
 }
 
 /// The first message of an export, from the first message of each part.
@@ -202,14 +169,6 @@ fn both_mixes(a: v1::QueryMix, b: v1::QueryMix) -> v1::QueryMix {
         rows_replaced: a.rows_replaced + b.rows_replaced,
         ..if b.searches > a.searches { b } else { a }
     }
-}
-
-/// Makes sure that there is an answer.
-fn answered<T>(answers: Vec<T>) -> Result<Vec<T>> {
-    if answers.is_empty() {
-        return Err(Error::unavailable("no shard of the collection answered; try again"));
-    }
-    Ok(answers)
 }
 
 /// The lines about missing rows of all answers, each once.

@@ -9,9 +9,18 @@ use vicinal_types::{Error, ErrorKind, Phase, Result};
 
 /// A collection's name or alias, as a request gives it.
 #[derive(Clone, Copy)]
-pub(crate) struct Name<'a> {
-    pub(crate) database: &'a str,
-    pub(crate) name: &'a str,
+pub struct Name<'a> {
+    /// Empty for the default one.
+    pub database: &'a str,
+    /// That of the collection, or an alias.
+    pub name: &'a str,
+}
+
+impl<'a> Name<'a> {
+    /// A name within a database.
+    pub fn new(database: &'a str, name: &'a str) -> Self {
+        Self { database, name }
+    }
 }
 
 impl Router {

@@ -1,8 +1,8 @@
 //! How a request wants to be routed.
 
 use super::balance::Policy;
-use super::method::{Kind, Target};
 use super::names::Name;
+use super::read::{Kind, Routing};
 use crate::convert;
 use prost::Message as _;
 use vicinal_api::v1;
@@ -39,12 +39,13 @@ pub(super) enum Reach {
 }
 
 impl ReadPolicy {
-    pub(super) fn new(kind: Kind, target: &Target<'_>, default: Balance) -> Result<Self> {
-        let is_placed = target.options.is_some_and(|options| options.placed);
-        let named = convert::balance_in(target.options)?;
+    pub(super) fn new(routing: &Routing<'_>, default: Balance) -> Result<Self> {
+        let kind = routing.kind;
+        let is_placed = routing.options.is_some_and(|options| options.placed);
+        let named = convert::balance_in(routing.options)?;
         let balance = match kind {
             // Scores may differ in their last bits between machines, so pages stay on one node.
-            Kind::Search if target.is_paged => Some(Balance::Hash),
+            Kind::Search if routing.is_paged => Some(Balance::Hash),
             Kind::Search | Kind::Batch | Kind::Explain if !is_placed => named.or(Some(default)),
             Kind::Rows | Kind::Export if !is_placed => named,
             Kind::Search
@@ -60,18 +61,20 @@ impl ReadPolicy {
             None => Policy::Own,
             Some(Balance::Least) => Policy::Least,
             Some(Balance::RoundRobin) => Policy::RoundRobin,
-            Some(Balance::Hash) => Policy::Hash(hash_key(target.name, target.filter)),
+            Some(Balance::Hash) => Policy::Hash(hash_key(routing.name, routing.filter)),
         };
         Ok(Self {
             kind,
-            database: target.database.to_owned(),
-            name: target.name.to_owned(),
-            level: convert::level_in(target.options)?,
+            database: routing.database.to_owned(),
+            name: routing.name.to_owned(),
+            level: convert::level_in(routing.options)?,
             balance,
-            partial_ok: kind == Kind::Figures || convert::partial_ok_in(target.options),
-            is_hedged: matches!(kind, Kind::Search | Kind::Batch) && !is_placed && !target.is_paged,
-            reach: if target.is_local { Reach::Own } else { Reach::Any },
-            reaches_all: target.reaches_all,
+            partial_ok: kind == Kind::Figures || convert::partial_ok_in(routing.options),
+            is_hedged: matches!(kind, Kind::Search | Kind::Batch)
+                && !is_placed
+                && !routing.is_paged,
+            reach: if routing.is_local { Reach::Own } else { Reach::Any },
+            reaches_all: routing.reaches_all,
         })
     }
 
@@ -98,7 +101,7 @@ impl ReadPolicy {
 /// The key of a read under the policy `hash`.
 fn hash_key(collection: &str, filter: Option<&v1::Filter>) -> HashKey {
     let mut form = Vec::new();
-    filter.iter().flat_map(|filter| &filter.form).for_each(|of| of.encode(&mut form));
+    filter.iter().flat_map(|filter| &filter.form).for_each(|given| given.encode(&mut form));
     let parameters = filter.iter().flat_map(|filter| &filter.parameters);
     let parameters =
         parameters.map(|(name, value)| (&**name, value.encode_length_delimited_to_vec()));

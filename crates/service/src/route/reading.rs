@@ -4,10 +4,9 @@ mod attempts;
 
 use super::Job;
 use super::balance::Choice;
-use super::merge::Step;
-use super::method::{Fields, Kind, Target};
 use super::open_shards::{Limits, OpenShards};
 use super::policy::{Reach, ReadPolicy};
+use super::read::{Fields, Kind, Read, Routing};
 use super::tally::{self, Gap, Tally};
 use crate::convert;
 use attempts::Attempts;
@@ -22,8 +21,8 @@ use vicinal_types::{Result, ShardId};
 const ANSWER_TIME_MAX: Duration = Duration::from_millis(10);
 
 /// One read of one declaration of a collection.
-pub(super) struct Reading<'a, 'j, Q, A> {
-    job: &'a Job<'j, Q, A>,
+pub(super) struct Reading<'a> {
+    job: Job<'a>,
     policy: &'a ReadPolicy,
     collection: &'a CollectionHandle,
     /// The deadline of the replicas.
@@ -37,21 +36,21 @@ pub(super) struct Reading<'a, 'j, Q, A> {
     tally: Mutex<Tally>,
 }
 
-/// The form of the answers that are asked for.
+/// The extent of the answers that are asked for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum Extent {
     /// The final answer, from a node that has all shards.
     Whole,
     /// Answers to merge.
     Parts,
 }
 
-impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Reading<'a, 'j, Q, A> {
+impl<'a> Reading<'a> {
     pub(super) fn new(
-        job: &'a Job<'j, Q, A>,
+        job: Job<'a>,
         policy: &'a ReadPolicy,
         collection: &'a CollectionHandle,
-        request: &Q,
+        request: &impl Read,
     ) -> Result<Self> {
         let router = job.router;
         let kept_back = if policy.partial_ok { ANSWER_TIME_MAX } else { Duration::ZERO };
@@ -84,30 +83,31 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Reading<'a, 'j, Q, A> {
         Ok(reading)
     }
 
-    pub(super) async fn run(&self, request: Q) -> Result<A> {
-        let method = self.job.method;
-        let mut answer = match self.gather(&request, Form::Whole).await?.pop() {
+    pub(super) async fn run<Q: Read>(&self, request: Q) -> Result<Q::Answer> {
+        let mut answer = match self.gather(&request, Extent::Whole).await?.pop() {
             Some(whole) => whole,
-            None => self.merged(request).await?,
+            None => {
+                request.merge(self.collection, &|request| Box::pin(self.parts(request))).await?
+            }
         };
         let (tally, gaps) = (std::mem::take(&mut *self.tally.lock()), self.gaps()?);
-        tally.finish((method.fields)(&mut answer), self.collection, &gaps);
+        tally.finish(Q::fields(&mut answer), self.collection, &gaps);
         // A client that chose this node learns of its load, wherever the search ran.
-        if let Fields::Search(_, report) = (method.fields)(&mut answer) {
+        if let Fields::Search(_, report) = Q::fields(&mut answer) {
             report.wait_us = tally::wait_us(&self.job.router.local.engine);
         }
         Ok(answer)
     }
 
     /// The shards that the answer needs.
-    fn needed(&self, request: &Q) -> Result<Vec<ShardId>> {
+    fn needed(&self, request: &impl Read) -> Result<Vec<ShardId>> {
         // With `partial_ok` the other shards give an empty answer if these are missing.
-        let target = (self.job.method.target)(request);
-        if let Some(ids) = target.ids.filter(|_| !self.policy.partial_ok) {
+        let routing = request.routing();
+        if let Some(ids) = routing.ids.filter(|_| !self.policy.partial_ok) {
             let ids = convert::fetch_ids_in(self.collection, Some(ids.clone()))?;
-            return convert::keyed(self.collection.clone(), target.key)?.shards_of(&ids);
+            return convert::keyed(self.collection.clone(), routing.key)?.shards_of(&ids);
         }
-        if let Some(shards) = self.of_tenants(&target)? {
+        if let Some(shards) = self.of_tenants(&routing)? {
             return Ok(shards);
         }
         let is_reached = |route: &ShardRoute| match self.policy.reach {
@@ -116,19 +116,25 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Reading<'a, 'j, Q, A> {
         };
         // Ids are hashed, so one shard is a fair sample of the rows for a trial.
         let count = if self.policy.kind == Kind::Trial { 1 } else { usize::MAX };
-        Ok(self.routes()?.into_iter().filter(is_reached).take(count).map(|of| of.shard).collect())
+        Ok(self
+            .routes()?
+            .into_iter()
+            .filter(is_reached)
+            .take(count)
+            .map(|route| route.shard)
+            .collect())
     }
 
     /// The shards of the tenants that the request's filter and the caller's row rule fix.
-    fn of_tenants(&self, target: &Target<'_>) -> Result<Option<Vec<ShardId>>> {
+    fn of_tenants(&self, routing: &Routing<'_>) -> Result<Option<Vec<ShardId>>> {
         let is_of_rows =
-            !matches!(self.policy.kind, Kind::Figures | Kind::Trial) && !target.is_for_all;
-        if !is_of_rows || target.ids.is_some() || self.collection.spec.schema.shard_key().is_none()
+            !matches!(self.policy.kind, Kind::Figures | Kind::Trial) && !routing.is_for_all;
+        if !is_of_rows || routing.ids.is_some() || self.collection.spec.schema.shard_key().is_none()
         {
             return Ok(None);
         }
         let filter =
-            target.filter.filter(|_| !target.trees.iter().any(convert::reads_other_tenants));
+            routing.filter.filter(|_| !routing.trees.iter().any(convert::reads_other_tenants));
         self.collection.shards_for(filter.cloned().map(convert::filter_in).transpose()?.as_ref())
     }
 
@@ -144,33 +150,23 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Reading<'a, 'j, Q, A> {
         Ok(routes)
     }
 
-    /// Asks the parts for as many rounds as their merge needs.
-    async fn merged(&self, request: Q) -> Result<A> {
-        let mut step = (self.job.method.merge)(self.collection, request)?;
-        loop {
-            step = match step {
-                Step::Ask(request, then) => then(self.parts(request).await?)?,
-                Step::Done(answer) => return Ok(answer),
-            };
-        }
-    }
-
-    async fn parts(&self, request: Q) -> Result<Vec<A>> {
+    /// Has all parts answer.
+    async fn parts<Q: Read>(&self, request: Q) -> Result<Vec<Q::Answer>> {
         self.open.lock().reopen_all();
-        let answers = self.gather(&request, Form::Parts).await?;
+        let answers = self.gather(&request, Extent::Parts).await?;
         if !answers.is_empty() {
             return Ok(answers);
         }
         if self.policy.kind == Kind::Figures || self.open.lock().len() == 0 {
-            return Ok(vec![A::default()]);
+            return Ok(vec![Q::Answer::default()]);
         }
         Err(tally::refusal(self.collection, &self.gaps()?))
     }
 
     /// Asks until every shard has answered or is given up. A whole answer that no node can give
     /// ends without answers.
-    async fn gather(&self, request: &Q, form: Form) -> Result<Vec<A>> {
-        let mut attempts = Attempts::new(self, request, form);
+    async fn gather<Q: Read>(&self, request: &Q, extent: Extent) -> Result<Vec<Q::Answer>> {
+        let mut attempts = Attempts::new(self, request, extent);
         loop {
             self.job.cancel.cancel().check()?;
             let goes_on = attempts.start_due()?;

@@ -1,6 +1,6 @@
 //! Answers a node's share of a read from its own replicas.
 
-use super::method::{Kind, Method};
+use super::read::{Kind, Read, Routing};
 use super::{Job, Router, tally};
 use crate::convert;
 use std::sync::atomic::Ordering;
@@ -11,25 +11,25 @@ use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_transport::freshness;
 use vicinal_types::{Error, ErrorKind, Phase, Result};
 
-impl<Q: Send + Sync, A: Send> Job<'_, Q, A> {
+impl Job<'_> {
     /// Answers the share that this node or another has asked for.
-    pub(super) async fn answer_share(
+    pub(super) async fn answer_share<Q: Read>(
         &self,
         header: &ForwardHeader,
         level: &Consistency,
         cancel: CancelOnDrop,
         request: Q,
-    ) -> Result<A> {
-        let Self { router, method, call, .. } = *self;
+    ) -> Result<Q::Answer> {
+        let (Self { router, call, .. }, kind) = (*self, request.routing().kind);
         let collection = cancel.wait(router.fresh_collection(call, header, level)).await?;
         let read = collection.clone();
         let read = if header.is_part { read.part(&header.shards) } else { read };
-        let mut answer = (method.local)(&router.local, call, cancel, read, request).await?;
+        let mut answer = request.here(&router.local, call, cancel, read).await?;
         // The read may have seen later writes than those it waited for.
         let now = Consistency::Eventual;
         let read_at = freshness::replicas(&collection, &header.shards, now, Duration::ZERO).await?;
-        tally::stamp((method.fields)(&mut answer), &router.local.engine, read_at);
-        if matches!(method.kind, Kind::Search | Kind::Batch) {
+        tally::stamp(Q::fields(&mut answer), &router.local.engine, read_at);
+        if matches!(kind, Kind::Search | Kind::Batch) {
             router.counts.answered.fetch_add(1, Ordering::Relaxed);
         }
         Ok(answer)
@@ -38,17 +38,15 @@ impl<Q: Send + Sync, A: Send> Job<'_, Q, A> {
 
 impl Router {
     /// Answers a read that another node has forwarded.
-    pub(crate) async fn answer_forwarded<Q: Send + Sync, A: Send>(
+    pub(crate) async fn answer_forwarded<Q: Read>(
         &self,
-        method: &Method<Q, A>,
         call: &Call,
         header: &ForwardHeader,
         request: Q,
-    ) -> Result<A> {
-        let options = (method.target)(&request).options;
-        let (level, cancel) =
-            (convert::level_in(options)?, &self.cancel(method.kind, call, options));
-        let job = Job { router: self, method, call, cancel };
+    ) -> Result<Q::Answer> {
+        let Routing { kind, options, .. } = request.routing();
+        let (level, cancel) = (convert::level_in(options)?, &self.cancel(kind, call, options));
+        let job = Job { router: self, call, cancel };
         job.answer_share(header, &level, cancel.part(), request).await
     }
 

@@ -1,7 +1,7 @@
 //! Fills in the fields of an answer that tell of nodes and shards.
 
-use super::method::Fields;
 use super::open_shards::Failure;
+use super::read::Fields;
 use crate::convert;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -70,9 +70,10 @@ impl Tally {
                 self.plans.retain(|known| {
                     plan.nodes
                         .iter()
-                        .all(|new| !new.shards.iter().any(|of| known.shards.contains(of)))
+                        .all(|new| !new.shards.iter().any(|shard| known.shards.contains(shard)))
                 });
-                self.plans.extend(plan.nodes.drain(..).map(|of| v1::NodePlan { network_us, ..of }));
+                self.plans
+                    .extend(plan.nodes.drain(..).map(|node| v1::NodePlan { network_us, ..node }));
             }
             Fields::Description(_) | Fields::Stats(_) | Fields::Total(_) | Fields::Nothing => {}
         }
@@ -139,8 +140,8 @@ impl Gap {
     ) -> Self {
         let known = engine.known_nodes();
         let named = |nodes: &[NodeId], what: &str| {
-            let name = |node: &NodeId| match known.iter().find(|of| of.node == *node) {
-                Some(of) => format!("node {node} at {}", of.contact.client_address),
+            let name = |node: &NodeId| match known.iter().find(|member| member.node == *node) {
+                Some(member) => format!("node {node} at {}", member.contact.client_address),
                 None => format!("node {node}"),
             };
             let names: Vec<_> = nodes.iter().map(name).collect();

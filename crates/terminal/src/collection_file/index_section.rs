@@ -5,6 +5,7 @@ use super::CollectionFile;
 use crate::failure::Failure;
 use std::io::Write as _;
 use std::path::Path;
+use vicinal_api::v1;
 use vicinal_client::{index_spec, proto};
 use vicinal_types::IndexSpec;
 
@@ -53,8 +54,8 @@ fn replace(path: &Path, text: &str) -> std::io::Result<()> {
 /// The text with the index replaced; `None` if the result does not parse as expected.
 fn changed(text: &str, column: &str, index: IndexSpec) -> Option<String> {
     let mut expected = CollectionFile::parse(text).ok()?;
-    let vector = expected.vectors.iter_mut().find(|vector| vector.name == column)?;
-    vector.index = Some(index);
+    let vector = expected.message.vectors.iter_mut().find(|vector| vector.name == column)?;
+    vector.index = Some(v1::IndexSpec { dimensions: Some(index.dimensions), ..index.into() });
     let lines: Vec<_> = text.lines().collect();
     let item = item_of(&lines, column)?;
     let mut changed = with_index(&lines, &item, index).join("\n");
@@ -176,27 +177,9 @@ mod tests {
     use super::*;
     use vicinal_client::{IndexCodes, IndexKind};
 
-    const INDEX: IndexSpec = IndexSpec {
-        kind: IndexKind::Hnsw,
-        codes: IndexCodes::Sq8,
-        m: 24,
-        ..IndexSpec {
-            engine: vicinal_client::IndexEngine::Native,
-            objective: vicinal_client::IndexObjective::Latency,
-            min_recall: vicinal_client::RecallTarget::DEFAULT,
-            memory_budget: 0,
-            layout: vicinal_client::IndexLayout::Memory,
-            kind: IndexKind::Auto,
-            codes: IndexCodes::Auto,
-            m: 16,
-            ef_construction: 128,
-            lists: 0,
-            pq_bits: 0,
-            pq_subvectors: 0,
-            flat_below_rows: 4_096,
-            dimensions: 0,
-        }
-    };
+    fn index() -> IndexSpec {
+        IndexSpec { kind: IndexKind::Hnsw, codes: IndexCodes::Sq8, m: 24, ..IndexSpec::default() }
+    }
 
     /// The lines of the new text that are not in the old one.
     fn differing(text: &str, changed: &str) -> Vec<String> {
@@ -208,7 +191,7 @@ mod tests {
     #[test]
     fn only_the_values_of_the_index_change() {
         let text = include_str!("../../../../configs/collection.yaml");
-        let changed = changed(text, "vector", INDEX).expect("it can be changed");
+        let changed = changed(text, "vector", index()).expect("it can be changed");
         assert_eq!(differing(text, &changed), ["kind: HNSW", "codes: sq8", "m: 24"]);
         assert_eq!(changed.lines().count(), text.lines().count());
     }
@@ -219,10 +202,13 @@ mod tests {
             let head = "collection: words # mine\nvectors:\n  - name: a\n    dimension: 3\n    metric: l2\n";
             let text =
                 format!("{head}  - name: 'b' # the other\n{entry}\n# the end\ncolumns: []\n");
-            let changed = changed(&text, "b", INDEX).expect("it can be changed");
+            let changed = changed(&text, "b", index()).expect("it can be changed");
             assert_eq!(differing(&text, &changed), expected, "{changed}");
             let file = CollectionFile::parse(&changed).expect("it parses");
-            assert_eq!((file.vectors[0].index, file.vectors[1].index), (None, Some(INDEX)));
+            assert_eq!(
+                ["a", "b"].map(|name| file.vector(Some(name)).expect("there").2),
+                [None, Some(index())]
+            );
         };
         let all = "index: { kind: HNSW, codes: sq8, m: 24 }";
         check("    dimension: 3\n    metric: l2\n", &[all]);
@@ -243,7 +229,7 @@ mod tests {
         let text = "collection: words\nvectors: [{ name: a, dimension: 3, metric: l2 }]\n";
         #[expect(clippy::disallowed_methods, reason = "a test's input, not data")]
         std::fs::write(&path, text).expect("written");
-        let reason = write(&path, "a", INDEX).expect_err("one line").to_string();
+        let reason = write(&path, "a", index()).expect_err("one line").to_string();
         assert!(reason.contains("write `index: { kind: HNSW, codes: sq8, m: 24 }`"), "{reason}");
         assert_eq!(std::fs::read_to_string(&path).expect("it is there"), text);
     }
@@ -258,7 +244,7 @@ mod tests {
         std::fs::write(&path, text).expect("written");
         let mode = std::fs::Permissions::from_mode(0o640);
         std::fs::set_permissions(&path, mode).expect("it is ours");
-        write(&path, "a", INDEX).expect("it can be changed");
+        write(&path, "a", index()).expect("it can be changed");
         let changed = std::fs::read_to_string(&path).expect("it is there");
         assert_eq!(changed, format!("{text}    index: {{ kind: HNSW, codes: sq8, m: 24 }}\n"));
         let mode = path.metadata().expect("it is there").permissions().mode();

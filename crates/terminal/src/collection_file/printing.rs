@@ -3,6 +3,7 @@
 use super::index_section;
 use crate::failure::Failure;
 use crate::scaling;
+use vicinal_api::v1;
 use vicinal_client::{
     Export, ScalarValue, column_index, default_value, embedding, proto, scalar_type, vector_type,
 };
@@ -34,8 +35,9 @@ pub fn yaml(export: &Export) -> Result<String, Failure> {
     if spec.vectors.len() + export.sparse().len() + export.multi().len() > 0 {
         text += "vectors:\n";
     }
-    for column in &spec.vectors {
-        text += &vector_entry(column, export)?;
+    let whole = v1::CollectionSpec::from(export.declaration());
+    for (column, declared) in spec.vectors.iter().zip(&whole.vectors) {
+        text += &vector_entry(column, declared, export)?;
     }
     text.extend(export.sparse().iter().map(sparse_entry));
     text.extend(export.multi().iter().map(multi_entry));
@@ -80,12 +82,19 @@ fn scaling_keys(declared: &proto::Scaling) -> String {
     key.into_iter().chain(others).collect()
 }
 
-fn vector_entry(column: &proto::VectorColumn, export: &Export) -> Result<String, Failure> {
+fn vector_entry(
+    column: &proto::VectorColumn,
+    declared: &v1::VectorColumn,
+    export: &Export,
+) -> Result<String, Failure> {
     let kind = vector_type(column)?;
     let mut text = format!("  - name: {}\n    dimension: {}\n", quoted(&column.name), kind.dim());
     text += &format!("    element: {}\n    metric: {}\n", kind.element(), kind.metric());
     if column.nullable {
         text += "    nullable: true\n";
+    }
+    if declared.any_metric() {
+        text += "    any_metric: true\n";
     }
     text.extend(embedding(export.embeddings(), &column.name).map(embed_section));
     text += "    index:\n";

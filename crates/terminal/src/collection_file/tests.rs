@@ -1,7 +1,10 @@
 //! A file gives its declaration, or names the key that is wrong.
 
 use super::*;
-use vicinal_client::{ElementType, EmbedSpec, Metric, MultiSpec, SparseSpec, TextSpec, VectorSpec};
+use vicinal_client::{
+    ColumnIndex, ColumnSpec, ElementType, EmbedSpec, Metric, MultiSpec, Replication, SparseSpec,
+    TextSpec, Tier, VectorSpec,
+};
 
 const WORDS: &str = "\
 collection: words
@@ -11,13 +14,27 @@ vectors:
     metric: cosine
 ";
 
+/// The declaration of a file with these keys behind those of [`WORDS`].
+fn of(keys: &str) -> Result<CollectionSpec, String> {
+    CollectionFile::parse(&format!("{WORDS}{keys}\n")).map(|file| file.spec())
+}
+
+fn words() -> CollectionSpec {
+    let kind = VectorType::new(384, ElementType::F32, Metric::Cosine).expect("right");
+    CollectionSpec::new("words").sparse_columns([]).multi_columns([]).vector("vector", kind)
+}
+
+fn refused(keys: &str, expected: &str) {
+    let reason = of(keys).expect_err(keys);
+    assert!(reason.contains(expected), "{reason}");
+}
+
 #[test]
 fn the_shipped_example_is_right_and_shows_every_default() {
     let text = include_str!("../../../../configs/collection.yaml");
     let file = CollectionFile::parse(text).expect("the example parses");
-    file.spec().expect("the example is a collection");
-    assert_eq!(file.segments, Some(SegmentLimits::default()));
-    assert_eq!(file.vectors[0].index, Some(IndexSpec::default()));
+    assert_eq!(file.message.segments, Some(SegmentLimits::default().into()));
+    assert_eq!(file.vector(None).expect("one column").2, Some(IndexSpec::default()));
     let parameters = IndexSpec::default().fields().map(|(name, _)| format!("{name}:"));
     let keys = ["database:", "id:", "element:", "nullable:", "default:", "max_interval_s:"];
     let keys = keys.into_iter().chain(["ttl:", "shards:", "replicas:", "readers:"]);
@@ -33,11 +50,10 @@ fn the_shipped_example_is_right_and_shows_every_default() {
 
 #[test]
 fn what_is_left_out_has_its_default() {
-    let file = CollectionFile::parse(WORDS).expect("right");
-    assert_eq!(file.database, None);
-    assert_eq!(file.id, IdType::Int64);
-    assert_eq!(file.vectors[0].element, ElementType::F32);
-    assert_eq!(file.segments, None);
+    assert_eq!(CollectionFile::parse(WORDS).expect("right").database, None);
+    assert_eq!(of("    any_metric: false"), Ok(words()));
+    let limits = SegmentLimits { max_rows: 5, ..SegmentLimits::default() };
+    assert_eq!(of("segments: { max_rows: 5 }"), Ok(words().segments(limits)));
 }
 
 #[test]
@@ -57,124 +73,74 @@ fn mistakes_are_named_with_line_and_key() {
 
 #[test]
 fn a_column_names_an_index_that_it_can_have() {
-    let columns = |entry: &str| {
-        let text = format!("{WORDS}columns:\n  - {{ name: c, {entry} }}\n");
-        CollectionFile::parse(&text).map(|file| file.spec())
-    };
-    let words = columns("type: string, index: trigram").expect("it parses").expect("right");
-    let kind = VectorType::new(384, ElementType::F32, Metric::Cosine).expect("right");
     let column = ColumnSpec::new("c", ScalarType::String).with_index(ColumnIndex::Trigram);
-    let expected = CollectionSpec::new("words")
-        .sparse_columns([])
-        .multi_columns([])
-        .vector("vector", kind)
-        .scalar_column(column);
-    assert_eq!(words, expected);
-    let wrong = columns("type: int8, index: trigram").expect("it parses").expect_err("wrong");
+    assert_eq!(
+        of("columns: [{ name: c, type: string, index: trigram }]"),
+        Ok(words().scalar_column(column))
+    );
     let expected = "columns.c: index: a column of type int8 cannot have index trigram; use";
-    assert!(wrong.to_string().contains(expected), "{wrong}");
-    let wrong = columns("type: int8, index: btree").expect_err("there is none");
-    assert!(wrong.contains("there is no column index \"btree\""), "{wrong}");
+    refused("columns: [{ name: c, type: int8, index: trigram }]", expected);
+    refused(
+        "columns: [{ name: c, type: int8, index: btree }]",
+        "there is no column index \"btree\"",
+    );
 }
 
 #[test]
-fn replicas_and_readers_reach_the_declaration() {
-    let of = |keys: &str| CollectionFile::parse(&format!("{WORDS}{keys}")).expect(keys).spec();
-    let expected = of("").expect("right").replicas(5).readers(2);
-    assert_eq!(of("replicas: 5\nreaders: 2\n").expect("right"), expected);
-    assert!(of("replicas: 0\n").expect_err("none").to_string().contains("1, 3, 5 or 7"));
+fn shards_replicas_and_readers_reach_the_declaration() {
+    assert_eq!(
+        of("shards: 3\nreplicas: 5\nreaders: 2"),
+        Ok(words().shards(3).replicas(5).readers(2))
+    );
+    refused("replicas: 0", "1, 3, 5 or 7");
+    refused("shards: 0", "shards: 0 is not between 1 and 1024");
+    refused("shards: 1025", "shards: 1025 is not between 1 and 1024");
 }
 
 #[test]
 fn the_tier_and_far_columns_reach_the_declaration_only_if_they_are_named() {
-    let of = |keys: &str, far: &str| {
-        let text = format!("{WORDS}{keys}columns:\n  - {{ name: c, type: string{far} }}\n");
-        CollectionFile::parse(&text).map(|file| file.spec().expect("right"))
-    };
-    let plain = of("", "").expect("it parses");
+    let of =
+        |keys: &str, far: &str| of(&format!("{keys}columns: [{{ name: c, type: string{far} }}]"));
+    let plain = words().column("c", ScalarType::String);
     let far = plain.clone().tier(Tier::Far).far_above_bytes(7).make_far("c").expect("a column");
     assert_eq!(of("tier: far\nfar_above_bytes: 7\n", ", far: true"), Ok(far));
     for (keys, far) in [("tier: near\n", ""), ("far_above_bytes: 0\n", ""), ("", ", far: false")] {
-        assert_ne!(of(keys, far).expect("it parses"), plain, "{keys}{far}");
+        assert_ne!(of(keys, far).expect("right"), plain, "{keys}{far}");
     }
-    assert!(of("tier: cold\n", "").expect_err("no tier").contains("neither `near` nor `far`"));
+    refused("tier: cold", "neither `near` nor `far`");
 }
 
 #[test]
 fn the_shard_key_the_splits_and_the_replication_reach_the_declaration() {
-    let of = |keys: &str| {
-        let text = format!("{WORDS}{keys}\ncolumns: [{{ name: c, type: string }}]\n");
-        CollectionFile::parse(&text)?.spec().map_err(|error| error.to_string())
-    };
-    let plain = || of("").expect("right");
-    assert_eq!(of("shard_key: c"), Ok(plain().shard_key("c")));
-    let splits = plain().auto_split(false).split_above_bytes(9);
+    let keyed = words().column("c", ScalarType::String).shard_key("c");
+    assert_eq!(of("shard_key: c\ncolumns: [{ name: c, type: string }]"), Ok(keyed));
+    let splits = words().auto_split(false).split_above_bytes(9);
     assert_eq!(of("auto_split: false\nsplit_above_bytes: 9"), Ok(splits));
-    let sync = plain().replication(Replication::Sync).sync_wait_ms(5).sync_strict(true);
+    let sync = words().replication(Replication::Sync).sync_wait_ms(5).sync_strict(true);
     assert_eq!(of("replication: SYNC\nsync_wait_ms: 5\nsync_strict: true"), Ok(sync));
-    for (keys, reason) in [
-        ("shard_key: d", "`d` is not among"),
-        ("replication: all", "quorum, sync or async"),
-        ("sync_wait_ms: 0", "line 6"),
-    ] {
-        assert!(of(keys).expect_err(keys).contains(reason), "{:?}", of(keys));
-    }
-}
-
-#[test]
-fn shards_are_between_one_and_their_limit() {
-    let of = |shards: u32| {
-        CollectionFile::parse(&format!("{WORDS}shards: {shards}\n")).expect("it parses").spec()
-    };
-    let without = CollectionFile::parse(WORDS).expect("it parses").spec().expect("right");
-    assert_eq!(of(3).expect("right"), without.shards(3));
-    for wrong in [0, SHARDS_MAX + 1] {
-        let error = of(wrong).expect_err("out of range").to_string();
-        assert!(error.contains(&format!("shards: {wrong} is not between 1 and 1024")), "{error}");
-    }
+    refused("shard_key: d", "`d` is not among");
+    refused("replication: all", "quorum, sync or async");
+    refused("sync_wait_ms: 0", "sync_wait_ms: 0 is too little");
 }
 
 #[test]
 fn a_ttl_is_of_a_column_of_timestamps() {
-    let of = |kind: &str, ttl: &str| {
-        let text = format!("{WORDS}columns:\n  - {{ name: c, type: {kind} }}\nttl: {ttl}\n");
-        CollectionFile::parse(&text).map(|file| file.spec())
-    };
-    let kind = VectorType::new(384, ElementType::F32, Metric::Cosine).expect("right");
-    let expected = CollectionSpec::new("words")
-        .sparse_columns([])
-        .multi_columns([])
-        .vector("vector", kind)
-        .column("c", ScalarType::Timestamp)
-        .ttl("c");
-    let right = of("timestamp", "{ column: c }").expect("it parses").expect("right");
-    assert_eq!(right, expected);
-    for (kind, column) in [("int64", "c"), ("timestamp", "d")] {
-        let wrong = of(kind, &format!("{{ column: {column} }}")).expect("it parses");
-        let wrong = wrong.expect_err("no timestamp").to_string();
-        assert!(wrong.contains(&format!("ttl.column: `{column}` is not among")), "{wrong}");
-    }
-    assert!(of("timestamp", "{ seconds: 3 }").expect_err("no key").contains("seconds"));
+    let keys =
+        |kind: &str, ttl: &str| format!("columns: [{{ name: c, type: {kind} }}]\nttl: {ttl}");
+    assert_eq!(
+        of(&keys("timestamp", "{ column: c }")),
+        Ok(words().column("c", ScalarType::Timestamp).ttl("c"))
+    );
+    refused(&keys("int64", "{ column: c }"), "ttl.column: `c` is not among");
+    refused(&keys("timestamp", "{ column: d }"), "ttl.column: `d` is not among");
+    refused(&keys("timestamp", "{ seconds: 3 }"), "seconds");
 }
 
 #[test]
 fn defaults_are_values_of_their_columns() {
-    let columns = |entries: &str| {
-        let text = format!("{WORDS}columns:\n{entries}");
-        CollectionFile::parse(&text).expect("it parses").spec()
-    };
     let check = |entry: &str, scalar, default| {
-        let spec = columns(&format!("  - {{ name: c, {entry} }}\n")).expect("right");
-        let kind = VectorType::new(384, ElementType::F32, Metric::Cosine).expect("right");
-        let words = CollectionSpec::new("words")
-            .sparse_columns([])
-            .multi_columns([])
-            .vector("vector", kind);
-        assert_eq!(
-            spec,
-            words.scalar_column(ColumnSpec::new("c", scalar).with_default(default)),
-            "{entry}"
-        );
+        let expected = words().scalar_column(ColumnSpec::new("c", scalar).with_default(default));
+        assert_eq!(of(&format!("columns:\n  - {{ name: c, {entry} }}")), Ok(expected), "{entry}");
     };
     let ints = ScalarType::Array(ArrayItem::Int8);
     let pair = vec![ScalarValue::Int(1), ScalarValue::Int(-2)];
@@ -194,20 +160,16 @@ fn defaults_are_values_of_their_columns() {
     check("type: timestamp, default: 0", ScalarType::Timestamp, ScalarValue::Int(0));
     let moments = ScalarValue::Array(vec![moment]);
     check("type: array<timestamp>, default: [2030-01-01T00:00:00Z]", times, moments);
-    let wrong = columns("  - { name: c, type: timestamp, default: 1893456000 }\n");
-    let wrong = wrong.expect_err("epoch seconds").to_string();
-    assert!(wrong.contains("columns.c: default: 1893456000 is no timestamp, written"), "{wrong}");
-    let wrong = columns("  - { name: c, type: int8, default: 300 }\n").expect_err("no int8");
+    let expected = "columns.c: default: 1893456000 is no timestamp, written";
+    refused("columns: [{ name: c, type: timestamp, default: 1893456000 }]", expected);
     let expected = "columns.c: default: 300 is not between -128 and 127, which int8 takes";
-    assert!(wrong.to_string().contains(expected), "{wrong}");
+    refused("columns: [{ name: c, type: int8, default: 300 }]", expected);
 }
 
 #[test]
 fn texts_and_sparse_columns_reach_the_declaration() {
     let of = |keys: &str| {
-        CollectionFile::parse(&format!("collection: c\n{keys}"))?
-            .spec()
-            .map_err(|error| error.to_string())
+        CollectionFile::parse(&format!("collection: c\n{keys}")).map(|file| file.spec())
     };
     let plain = || CollectionSpec::new("c").sparse_columns([]).multi_columns([]);
     assert_eq!(of(""), Ok(plain()));
@@ -245,7 +207,7 @@ fn texts_and_sparse_columns_reach_the_declaration() {
 fn models_and_lists_of_vectors_reach_the_declaration() {
     let of = |keys: &str| {
         let text = format!("collection: c\nvectors:\n  - {{ name: v, metric: ip, {keys} }}\n");
-        CollectionFile::parse(&text)?.spec().map_err(|error| error.to_string())
+        CollectionFile::parse(&text).map(|file| file.spec())
     };
     let plain = || CollectionSpec::new("c").sparse_columns([]).multi_columns([]);
     let kind = VectorType::new(2, ElementType::F32, Metric::InnerProduct).expect("right");
@@ -281,6 +243,6 @@ fn models_and_lists_of_vectors_reach_the_declaration() {
 #[test]
 fn a_vector_that_cannot_be_is_named() {
     let text = WORDS.replace("384", "0");
-    let error = CollectionFile::parse(&text).expect("parses").spec().expect_err("wrong");
-    assert!(error.to_string().contains("vectors.vector: dimension 0"), "{error}");
+    let error = CollectionFile::parse(&text).expect_err("wrong");
+    assert!(error.contains("vectors.vector: dimension 0"), "{error}");
 }

@@ -4,8 +4,8 @@ use crate::node::{AWAY, Node, TRAILER_BYTES};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_storage::{SimPieceCache, StoreFaults};
-use vicinal_tier::{Pack, TierOptions, WarmUp, Warmed};
-use vicinal_types::{Cancel, CollectionId};
+use vicinal_tier::{Pack, TierOptions, Warmed};
+use vicinal_types::{Cancel, CollectionId, WarmUp};
 
 const LISTS: u32 = 64;
 const PIECE_BYTES: u64 = 1_000 + TRAILER_BYTES;

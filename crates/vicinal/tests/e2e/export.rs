@@ -85,6 +85,25 @@ async fn a_program_copies_a_collection_through_small_messages() {
     assert_same(&server, "other").await;
 }
 
+/// `any_metric` stands only in the declaration itself, like every later key.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_key_that_no_answer_repeats_reaches_clients_and_files() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let server = Setup::new(directory.path()).start();
+    let kind = VectorType::new(1, ElementType::F32, Metric::Cosine).expect("a type");
+    let (client, column) =
+        (server.client().await, vicinal_client::VectorSpec::new("v", kind).any_metric());
+    client.create(CollectionSpec::new("c").vector_column(column)).await.expect("a collection");
+    let declared = client.collection("c").declaration().await.expect("it is there");
+    assert!(vicinal_api::v1::CollectionSpec::from(declared.clone()).vectors[0].any_metric());
+    assert_eq!(client.collection("c").export().await.expect("an export").declaration(), declared);
+    let path = format!("{}/c.parquet", directory.path().display());
+    server.run(&["export", "-c", "c", &path]);
+    server.run(&["import", "-c", "copy", &path]);
+    let copy = client.collection("copy").declaration().await.expect("it is there");
+    assert!(vicinal_api::v1::CollectionSpec::from(copy).vectors[0].any_metric());
+}
+
 async fn notes(server: &Server, texts: Vec<Option<String>>) -> Collection {
     let kind = VectorType::new(1, ElementType::F32, Metric::L2).expect("a type");
     let spec =

@@ -1,7 +1,6 @@
 //! Filters from the command line, over real data.
 
-use crate::process::{Server, Setup, write_file};
-use std::path::Path;
+use crate::process::{Server, Setup, write_file, write_npy};
 
 const WORDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/data/wordnet10k.parquet");
 
@@ -163,25 +162,14 @@ fn a_search_walks_over_all_rows_in_pages() {
     server.stop();
 }
 
-/// A .npy file of f32 in two dimensions.
-fn npy(path: &Path, rows: u64) {
-    let header = format!("{{'descr': '<f4', 'fortran_order': False, 'shape': ({rows}, 2), }}");
-    let header = format!("{header:<117}\n");
-    let mut bytes = b"\x93NUMPY\x01\x00".to_vec();
-    bytes.extend(u16::try_from(header.len()).expect("short").to_le_bytes());
-    bytes.extend(header.bytes());
-    bytes.extend((0..rows).flat_map(|row| [row as f32, 1.0]).flat_map(f32::to_le_bytes));
-    write_file(path, bytes);
-}
-
 #[test]
 fn vectors_of_one_file_join_columns_of_another_and_are_measured_under_filters() {
     let directory = tempfile::tempdir().expect("a directory");
     let server = Setup::new(directory.path()).start();
     let file = |name: &str| directory.path().join(name).display().to_string();
     let (vectors, few, filters) = (file("v.npy"), file("few.npy"), file("filters.txt"));
-    npy(vectors.as_ref(), ROWS);
-    npy(few.as_ref(), 50);
+    write_npy(&vectors, 2, (0..ROWS).flat_map(|row| [row as f32, 1.0]));
+    write_npy(&few, 2, (0..50).flat_map(|row| [row as f32, 1.0]));
     let import = ["import", "-c", "words", "--metric", "l2", "--columns", WORDS];
     let line = server.fails(&[&import[..], &[&few]].concat());
     assert!(line.contains("it has 10000 rows, the file of vectors has 50"), "{line}");

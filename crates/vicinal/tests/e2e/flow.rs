@@ -1,6 +1,6 @@
 //! A user's command line workflow, from declaring a collection to dropping it.
 
-use crate::process::{Server, Setup, Starting, until, write_file};
+use crate::process::{Server, Setup, Starting, until, write_file, write_npy};
 use serde_json::Value;
 use std::path::Path;
 use tempfile::TempDir;
@@ -34,17 +34,6 @@ fn vector(row: usize) -> [f32; DIM] {
 
 fn elements(row: usize) -> impl Iterator<Item = u8> {
     vector(row).into_iter().flat_map(f32::to_le_bytes)
-}
-
-/// A .npy file of f32 as NumPy writes it.
-fn npy(path: &Path, rows: usize) {
-    let header = format!("{{'descr': '<f4', 'fortran_order': False, 'shape': ({rows}, {DIM}), }}");
-    let header = format!("{header:<117}\n");
-    let mut bytes = b"\x93NUMPY\x01\x00".to_vec();
-    bytes.extend(u16::try_from(header.len()).expect("short").to_le_bytes());
-    bytes.extend(header.bytes());
-    bytes.extend((0..rows).flat_map(elements));
-    write_file(path, bytes);
 }
 
 /// The same vectors as .fvecs.
@@ -105,7 +94,7 @@ fn a_collection_is_declared_filled_searched_changed_and_dropped() {
     let desk = Desk::new();
     let (yaml, data) = (desk.file("points.yaml"), desk.file("points.npy"));
     write_file(yaml.as_ref(), DECLARED);
-    npy(data.as_ref(), ROWS);
+    write_npy(&data, DIM, (0..ROWS).flat_map(vector));
     let apply = ["apply", "-f", &yaml];
     assert_eq!(desk.json(&[&apply[..], &["--dry-run"]].concat())[0]["created"], true);
     assert!(desk.server.fails(&["count", "-c", "points"]).contains("`points`"), "a dry run");
@@ -181,7 +170,7 @@ fn the_shipped_declaration_and_both_vector_files_load() {
     let shipped = concat!(env!("CARGO_MANIFEST_DIR"), "/../../configs/collection.yaml");
     assert_eq!(desk.json(&["apply", "-f", shipped])[0]["created"], true);
     let (data, vecs, torn) = (desk.file("a.npy"), desk.file("b.fvecs"), desk.file("c.fvecs"));
-    npy(data.as_ref(), 500);
+    write_npy(&data, DIM, (0..500).flat_map(vector));
     fvecs(vecs.as_ref(), 500);
     let imported = desk.json(&["import", "-c", "vecs", "--metric", "ip", &vecs]).remove(0);
     assert_eq!(imported["rows"], 500);
@@ -211,7 +200,7 @@ fn the_shipped_declaration_and_both_vector_files_load() {
 fn an_interrupted_import_goes_on_where_it_was() {
     let desk = Desk::new();
     let data = desk.file("long.npy");
-    npy(data.as_ref(), LONG_ROWS);
+    write_npy(&data, DIM, (0..LONG_ROWS).flat_map(vector));
     let arguments = ["import", "-c", "long", "--batch-rows", "200", "--in-flight", "2", &data];
     let mut there = 0;
     for interrupted in 1..=2 {

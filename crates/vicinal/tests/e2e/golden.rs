@@ -44,6 +44,30 @@ fn folders(name: &str) -> Vec<PathBuf> {
     folders
 }
 
+/// Starts a server on each release's folder `name`, and expects its answers. No index may be built
+/// anew. `then` goes on with each server.
+fn check_released(
+    name: &str,
+    setup: fn(&Path) -> Setup,
+    answers: fn(&Server) -> String,
+    then: fn(&Server),
+) {
+    for folder in folders(name) {
+        let directory = tempfile::tempdir().expect("a directory");
+        let setup = setup(directory.path());
+        copy(&folder.join("data"), setup.data());
+        compare_slowly(setup.data(), COMPARING_NANOS);
+        let server = setup.start();
+        let expected = std::fs::read_to_string(folder.join("answers.txt")).expect("a text");
+        assert_eq!(answers(&server), expected);
+        let (_, page) = server.http("/metrics");
+        for built in ["\nvicinal_index_builds_total", "vicinal_scalar_index_build_seconds_count"] {
+            assert!(!page.contains(built), "{built}");
+        }
+        then(&server);
+    }
+}
+
 /// Kills a server. If a release's directories are being made, its data becomes the folder `name`.
 async fn kill_and_keep(server: Server, setup: &Setup, name: &str, answers: &str) {
     let version = server.client().await.stats().await.expect("figures").version;

@@ -156,7 +156,7 @@ inputs:
     desk.shows("explain -c c --id 1 --why 3", "has rank 3");
     for (tree, reason) in [
         ("{ text: a, id: 1 }", "exactly one of"),
-        ("{ fuse: rrf, inputs: [{ id: 1, syntax: true }] }", "input 1: index,"),
+        ("{ fuse: rrf, inputs: [{ id: 1, syntax: true }] }", "inputs[0]: `index`,"),
         ("text: a\nwieght: 2", "line 2"),
     ] {
         desk.put("t.yaml", tree).refuses("search -c c --query t.yaml", reason);

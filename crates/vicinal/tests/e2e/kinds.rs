@@ -1,7 +1,7 @@
 //! Every kind of index and every engine, through a real server: declared, built,
 //! searched, with deletions, and back after a restart without being built again.
 
-use crate::process::{Server, Setup, until, write_file};
+use crate::process::{Server, Setup, until, write_file, write_npy};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -66,17 +66,6 @@ fn vector(number: usize) -> Vec<f32> {
     let center =
         |at: usize| f32::from(u8::try_from((number % 40 * 7 + at * 13) % 23).expect("few"));
     (0..DIM).map(|at| center(at) * 0.2 + noise(at)).collect()
-}
-
-/// The rows as NumPy writes them.
-fn npy(path: &Path) {
-    let header = format!("{{'descr': '<f4', 'fortran_order': False, 'shape': ({ROWS}, {DIM}), }}");
-    let header = format!("{header:<117}\n");
-    let mut bytes = b"\x93NUMPY\x01\x00".to_vec();
-    bytes.extend(u16::try_from(header.len()).expect("short").to_le_bytes());
-    bytes.extend(header.bytes());
-    bytes.extend((0..ROWS).flat_map(vector).flat_map(f32::to_le_bytes));
-    write_file(path, bytes);
 }
 
 fn yaml(name: &str, index: &str) -> String {
@@ -168,7 +157,7 @@ pub(crate) fn compare_slowly(directory: &Path, nanos: f64) {
 async fn every_kind_is_built_once_and_finds_what_is_there() {
     let directory = tempfile::tempdir().expect("a directory");
     let data = directory.path().join("rows.npy");
-    npy(&data);
+    write_npy(&data, DIM, (0..ROWS).flat_map(vector));
     let data = data.display().to_string();
     // A segment of which a third is deleted would be merged, and indexed anew.
     let setup = Setup::new(directory.path())

@@ -407,3 +407,17 @@ pub(crate) fn names(directory: &Path) -> Vec<String> {
     names.sort();
     names
 }
+
+#[track_caller]
+pub(crate) fn json_of(server: &Server, arguments: &[&str]) -> serde_json::Value {
+    serde_json::from_str(&server.run(&[arguments, &["--json"]].concat())).expect("one object")
+}
+
+/// Writes rows of f32 as NumPy does.
+pub(crate) fn write_npy(path: impl AsRef<Path>, dim: usize, values: impl Iterator<Item = f32>) {
+    let values = Vec::from_iter(values.flat_map(f32::to_le_bytes));
+    let rows = values.len() / (4 * dim);
+    let header = format!("{{'descr': '<f4', 'fortran_order': False, 'shape': ({rows}, {dim}), }}");
+    let header = format!("{header:<117}\n");
+    write_file(path.as_ref(), [b"\x93NUMPY\x01\x00\x76\x00", header.as_bytes(), &values].concat());
+}

@@ -1,6 +1,6 @@
 //! A collection with three shards answers like one with a single shard, whatever is done to both.
 
-use crate::process::{Server, Setup, names, vicinal, write_file};
+use crate::process::{Server, Setup, json_of, names, vicinal, write_file};
 use serde_json::{Value as Json, json};
 use std::path::Path;
 use vicinal_client::{Code, Rows};
@@ -20,11 +20,6 @@ const READS: [&[&str]; 7] = [
 
 fn path(directory: &Path, name: &str) -> String {
     directory.join(name).display().to_string()
-}
-
-#[track_caller]
-fn json_of(server: &Server, arguments: &[&str]) -> Json {
-    serde_json::from_str(&server.run(&[arguments, &["--json"]].concat())).expect("one object")
 }
 
 fn shards_of(server: &Server, collection: &str) -> Vec<Json> {

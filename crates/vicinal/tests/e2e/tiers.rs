@@ -1,6 +1,6 @@
 //! A far collection over a directory, through the commands.
 
-use crate::process::{Server, Setup, names, until, write_file};
+use crate::process::{Server, Setup, json_of, names, until, write_file};
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use vicinal_client::proto::ReadOptions;
@@ -9,11 +9,6 @@ const WORDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/data/wordn
 
 const EXACT: &[&str] =
     &["search", "-c", "words", "--id", "42", "--exact", "--columns", "gloss", "--json"];
-
-#[track_caller]
-fn json_of(server: &Server, arguments: &[&str]) -> Json {
-    serde_json::from_str(&server.run(&[arguments, &["--json"]].concat())).expect("one object")
-}
 
 #[track_caller]
 fn number(value: &Json) -> u64 {

@@ -99,18 +99,13 @@ proptest! {
     fn rows_of_codes_are_compared_like_each(
         (len, count, bytes) in (prop_oneof![Just(16usize), 1..=70usize], 0..=9usize, vec(any::<u8>(), 70 * 13)),
     ) {
-        let (planes, codes) = bytes[..len * (4 + count)].split_at(4 * len);
-        let query = &planes[..len];
+        let codes = &bytes[..len * count];
         let tables: Vec<f32> = (0..256 * len).map(|at| (at * 7919 % 1000) as f32).collect();
         for kernels in available() {
             let mut floats = vec![f32::NAN; count];
-            let mut check = |each: &dyn Fn(&[u8]) -> f32, rows: &dyn Fn(&mut [f32])| {
-                rows(&mut floats);
-                assert_eq!(floats, codes.chunks(len).map(each).collect::<Vec<_>>(), "{kernels:?}");
-            };
-            check(&|code| kernels.l2_u4(query, code), &|out| kernels.l2_u4_rows(query, codes, out));
-            check(&|code| kernels.dot_u4(query, code), &|out| kernels.dot_u4_rows(query, codes, out));
-            check(&|code| kernels.table_sum(&tables, code), &|out| kernels.table_sum_rows(&tables, codes, out));
+            kernels.table_sum_rows(&tables, codes, &mut floats);
+            let each = codes.chunks(len).map(|code| kernels.table_sum(&tables, code));
+            assert_eq!(floats, each.collect::<Vec<_>>(), "{kernels:?}");
         }
     }
 }

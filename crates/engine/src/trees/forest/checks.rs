@@ -11,9 +11,10 @@ use crate::search::check_window;
 pub(super) fn check_common(schema: &Schema, common: &Search, trees: &[Stage]) -> Result<()> {
     check_window(common)?;
     Wanted::new(schema, &common.columns)?;
-    if common.inner_radius.is_some() || !common.only_groups.is_empty() {
+    let are_dense = trees.iter().all(|top| matches!(top.kind, StageKind::Dense(..)));
+    if common.inner_radius.is_some() && !are_dense || !common.only_groups.is_empty() {
         return Err(Error::invalid(
-            "inner_radius and only_groups are for searches by one dense vector; use offset or a filter",
+            "inner_radius needs a dense vector as the top stage, and only_groups in place of the tree; use offset or a filter",
         ));
     }
     if !(1..=QUERIES_MAX).contains(&trees.len()) {

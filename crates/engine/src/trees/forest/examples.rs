@@ -34,7 +34,7 @@ impl Examples {
     /// Also returns the search that they give their vectors to.
     pub(super) fn new(schema: &Schema, asked: Recommend) -> Result<(Self, StageKind)> {
         let Recommend { column, positive, negative, method, key, skips_missing, effort } = asked;
-        let column = match schema.column(&column).filter(|of| of.has_listed_vectors()) {
+        let column = match schema.column(&column).filter(|column| column.has_listed_vectors()) {
             Some(column) => column.clone(),
             None => schema.vector_column(&column)?.0.clone(),
         };
@@ -61,7 +61,8 @@ impl Examples {
     /// The examples that are rows, each once.
     pub(in crate::trees) fn rows(&self) -> BTreeSet<&RowName> {
         let all = self.positive.iter().chain(&self.negative);
-        all.filter_map(|of| if let Given::Row(name) = of { Some(name) } else { None }).collect()
+        all.filter_map(|given| if let Given::Row(name) = given { Some(name) } else { None })
+            .collect()
     }
 
     pub(super) fn len(&self) -> usize {

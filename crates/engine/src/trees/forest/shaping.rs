@@ -28,7 +28,9 @@ pub(in crate::trees) struct Diverse {
 impl Formula {
     /// `below` has all stages under it with their numbers. Only the caller has named any so far.
     pub(super) fn new<'a>(
-        (written, schema, now): (RowFilter, &Schema, i64),
+        written: RowFilter,
+        schema: &Schema,
+        now: i64,
         first_input: usize,
         below: impl Iterator<Item = (usize, &'a Checked)>,
     ) -> Result<Self> {

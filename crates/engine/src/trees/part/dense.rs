@@ -7,13 +7,13 @@ use vicinal_segment::{Passing, RowName, View};
 use vicinal_types::limits::K_MAX;
 use vicinal_types::{Effort, Result};
 
-use super::{Job, Part};
+use super::{Job, PartSearch};
 use crate::request::{QueryHits, Search};
 use crate::search::{DenseStage, Request};
 use crate::trees::forest::{Action, Checked};
 use crate::trees::format::{self, Reply, Row, Work};
 
-impl Part {
+impl PartSearch {
     /// About the time of a stage, if it searches a whole dense column.
     pub(super) fn dense_nanos(&self, stage: &Checked) -> Result<u64> {
         let search = self.dense_search(stage).filter(|_| stage.inputs.is_empty());
@@ -52,13 +52,15 @@ impl Job<'_> {
             &self.part.forest.common,
         );
         search.radius = self.radius();
+        search.inner_radius =
+            common.inner_radius.filter(|_| self.stage.is_top && self.task.work != Work::Judge);
         if among.is_some() {
             search.effort = Effort::Exact;
         } else if self.is_grouped() {
             (search.k, search.group_by) = (common.k + common.offset, common.group_by.clone());
-            let groups =
-                self.task.rows.chunk_by(|a, b| a.key == b.key).map(|rows| rows[0].key.clone());
-            search.only_groups.extend((self.task.work == Work::Refill).then(|| groups.collect()));
+            search
+                .only_groups
+                .extend((self.task.work == Work::Refill).then(|| self.task.group_keys()));
         }
         let request = self.part.request(self.view, self.stage, search)?;
         let fetcher = self.attempt.fetcher.filter(|_| self.view.has_far());
@@ -77,16 +79,15 @@ impl Job<'_> {
                 groups.into_iter().flat_map(|group| std::iter::repeat_n(group.key, group.rows));
             let row = |(at, key)| {
                 let tenant = tenants.as_ref().map(|all| request_id(all, at).to_key());
-                let mut row = Row::new(RowName::new(rows.ids.get(at), tenant), scores[at], None);
-                row.key = key;
-                row
+                Row::new(RowName::new(rows.ids.get(at), tenant), scores[at], None).in_group(key)
             };
             keys.enumerate().map(row).collect()
         } else {
             let found = stage.nearest(self.threads)?.into_iter();
-            found.map(|(of, score)| self.row((of.segment, of.row), score)).collect()
+            found.map(|(hit, score)| self.row((hit.segment, hit.row), score)).collect()
         };
-        self.attempt.note(stage.report());
+        let (report, missing) = stage.report();
+        self.attempt.note(report, missing);
         let segments =
             if self.part.forest.explain.is_some() { stage.segments() } else { Vec::new() };
         Ok(Reply { rows, segments, ..Reply::default() })

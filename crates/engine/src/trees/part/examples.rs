@@ -103,8 +103,9 @@ impl Job<'_> {
             let named = ["positive", "negative"].into_iter().zip(scores);
             all.terms = named.map(|(name, score)| (name.into(), score.map(f64::from))).collect();
         }
-        all.rows
-            .retain(|row| nearest.get(&row.id).is_none_or(|of| merit(*of) <= merit(row.score())));
+        all.rows.retain(|row| {
+            nearest.get(&row.id).is_none_or(|other| merit(*other) <= merit(row.score()))
+        });
         Ok((all, has_more))
     }
 
@@ -121,14 +122,15 @@ impl Job<'_> {
 /// Adds the plans of one search to those of the others.
 fn add_costs(all: &mut Vec<StageSegment>, more: Vec<StageSegment>) {
     for own in more {
-        let same = all.iter_mut().find(|of| (of.shard, of.segment) == (own.shard, own.segment));
+        let same =
+            all.iter_mut().find(|known| (known.shard, known.segment) == (own.shard, own.segment));
         let Some(same) = same else {
             all.push(own);
             continue;
         };
         same.blocks = (same.blocks.0 + own.blocks.0, same.blocks.1 + own.blocks.1);
         for (way, nanos) in &mut same.ways {
-            *nanos += own.ways.iter().find(|of| of.0 == *way).map_or(0.0, |of| of.1);
+            *nanos += own.ways.iter().find(|known| known.0 == *way).map_or(0.0, |known| known.1);
         }
     }
 }

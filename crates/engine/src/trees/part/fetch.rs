@@ -9,12 +9,12 @@ use vicinal_segment::{
 use vicinal_text::Query;
 use vicinal_types::{Column, Result};
 
-use super::{Attempt, Part};
+use super::{Attempt, PartSearch};
 use crate::request::trees::Highlight;
 use crate::trees::forest::Checked;
 use crate::trees::format::{Reply, Task};
 
-impl Part {
+impl PartSearch {
     /// About the time to analyse the hits of one tree again.
     pub(super) fn highlight_nanos(&self) -> u64 {
         let stages = self.forest.stages[self.forest.trees[0].clone()].iter();
@@ -34,7 +34,7 @@ impl Part {
             .filter(|_| self.forest.highlight)
             .filter_map(Checked::text);
         texts
-            .filter(|(recipe, _)| recipe.columns().any(|of| of.id == column.id))
+            .filter(|(recipe, _)| recipe.columns().any(|read| read.id == column.id))
             .map(|(_, text)| &text.query)
             .collect()
     }
@@ -91,11 +91,13 @@ impl Attempt<'_> {
         let (wanted, room, brought);
         (wanted, room) = (Wanted::new(schema, &forest.common.columns)?, part.resources.room());
         if let Some(fetcher) = self.fetcher.filter(|_| view.has_far()) {
-            let is_read = |of: &&Column| {
-                wanted.has(of.id) || !part.highlighted(0..forest.stages.len(), of).is_empty()
+            let is_read = |column: &&Column| {
+                wanted.has(column.id)
+                    || !part.highlighted(0..forest.stages.len(), column).is_empty()
             };
-            let read =
-                Vec::from_iter(schema.columns().iter().filter(is_read).map(|of| of.name.clone()));
+            let read = Vec::from_iter(
+                schema.columns().iter().filter(is_read).map(|column| column.name.clone()),
+            );
             brought = part.resources.bring_all(&sources, &Wanted::new(schema, &read)?, fetcher)?;
             sources = brought.sources(&sources);
         }

@@ -26,7 +26,8 @@ impl Job<'_> {
         let checked = other.as_ref().unwrap_or(&formula.checked);
         let is_read = |column: &Column| checked.columns().contains(&ColumnRef::Column(column.id));
         let read = Vec::from_iter(schema.scalars().filter(|(column, ..)| is_read(column)));
-        let wanted = Wanted::new(schema, &Vec::from_iter(read.iter().map(|of| of.0.name.clone())))?;
+        let wanted =
+            Wanted::new(schema, &Vec::from_iter(read.iter().map(|read| read.0.name.clone())))?;
         let (rows, mut reply) = (self.passing_rows()?, Reply::default());
         let mut rest = &rows[..];
         let until =
@@ -55,7 +56,7 @@ impl Job<'_> {
             for &(column, scalar, _) in &read {
                 let array = fetch_scalars(column, scalar, &blocks, &places);
                 if self.task.work == Work::Judge {
-                    reply.terms.extend(term_of(formula, (column, scalar), &array));
+                    reply.terms.extend(term_of(formula, column, scalar, &array));
                 }
                 values.insert(ColumnRef::Column(column.id), array).map_err(unanswered)?;
             }
@@ -102,7 +103,8 @@ fn scores_of<'a>(
 /// The first value of a column under the name that it has in a formula, if it is one of numbers.
 fn term_of(
     formula: &Formula,
-    (column, scalar): (&Column, ScalarType),
+    column: &Column,
+    scalar: ScalarType,
     array: &ArrayRef,
 ) -> Option<(String, Option<f64>)> {
     use ScalarType::{Float32, Float64, Int8, Int16, Int32, Int64};

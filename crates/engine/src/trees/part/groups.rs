@@ -7,14 +7,14 @@ use vicinal_types::Result;
 
 use super::Job;
 use crate::search::{GroupKey, Groups};
-use crate::trees::format::{self, Work};
+use crate::trees::format::{self, Place, Work};
 
 impl Job<'_> {
     /// Takes the places of rows, best first. Returns the positions of the best rows of the best
     /// groups, or of the task's groups, and whether later rows can add nothing to them.
     pub(super) fn pick_groups(
         &self,
-        places: impl Iterator<Item = (usize, u32)>,
+        places: impl Iterator<Item = Place>,
     ) -> Result<(Vec<usize>, bool)> {
         let (common, grouping) = (&self.part.forest.common, self.part.forest.grouping.as_ref());
         let (grouping, asked) = grouping.zip(common.group_by.as_ref()).ok_or_else(format::unfit)?;

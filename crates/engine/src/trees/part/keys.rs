@@ -8,7 +8,7 @@ use vicinal_segment::{Candidate, Keys, KeysQuestion, Passing, Recipe, Slices, by
 use vicinal_storage::Bug;
 use vicinal_types::{Cancel, Effort, Result};
 
-use super::{Job, Part};
+use super::{Job, PartSearch};
 
 use crate::request::SearchReport;
 use crate::request::trees::StageSegment;
@@ -47,7 +47,7 @@ fn keys_of<'a>(stage: &'a Checked, statistics: &'a Statistics) -> Option<(&'a Re
     }
 }
 
-impl Part {
+impl PartSearch {
     /// About the time of a stage, if it searches postings.
     pub(super) fn keys_nanos(&self, stage: &Checked) -> Result<u64> {
         let unknown = Statistics::default();
@@ -70,6 +70,13 @@ impl Part {
         #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
         Ok(nanos as u64)
     }
+}
+
+/// What each segment is searched for.
+struct Sought<'a> {
+    recipe: &'a Recipe,
+    question: KeysQuestion<'a>,
+    min_recall: Option<f32>,
 }
 
 impl Job<'_> {
@@ -110,9 +117,9 @@ impl Job<'_> {
         let passing_rows = recalls.iter().map(|(passing, _)| passing).sum();
         let recall = Some(Recall::of_segments(recalls.into_iter()));
         let report = SearchReport { passing_rows, recall, ..SearchReport::default() };
-        self.attempt.note((report, Vec::new()));
+        self.attempt.note(report, Vec::new());
         let mut rows =
-            Vec::from_iter(rows.iter().map(|of| self.row((of.segment, of.row), -of.key)));
+            Vec::from_iter(rows.iter().map(|hit| self.row((hit.segment, hit.row), -hit.key)));
         if self.is_grouped() {
             self.give_keys(&mut rows)?;
         }
@@ -169,7 +176,7 @@ impl Job<'_> {
                 if passing.count == 0 || self.attempt.is_lost(self.view, at) {
                     return Ok(());
                 }
-                self.search_segment((at, &passing), (recipe, question, min_recall), &best)
+                self.search_segment(at, &passing, Sought { recipe, question, min_recall }, &best)
             })
         })?;
         Ok(best.into_inner())
@@ -178,8 +185,9 @@ impl Job<'_> {
     /// Adds the best rows of a segment. It looks only for those that reach the k-th score so far.
     fn search_segment(
         &self,
-        (at, passing): (usize, &Passing),
-        (recipe, mut question, min_recall): (&Recipe, KeysQuestion<'_>, Option<f32>),
+        at: usize,
+        passing: &Passing,
+        Sought { recipe, mut question, min_recall }: Sought<'_>,
         best: &Mutex<Best>,
     ) -> Result<()> {
         let (segment, k) = (&self.view.segments[at], question.k);
@@ -200,7 +208,8 @@ impl Job<'_> {
         };
         let found = (!self.is_only_planned()).then(search).transpose()?.unwrap_or_default();
         let mut best = best.lock();
-        best.recalls.push((passing.count, pruned.as_ref().map_or(Recall::EXACT, |of| of.recall)));
+        best.recalls
+            .push((passing.count, pruned.as_ref().map_or(Recall::EXACT, |plan| plan.recall)));
         best.rows.extend(found.hits.iter().map(|hit| Candidate {
             key: -hit.score,
             segment: at,

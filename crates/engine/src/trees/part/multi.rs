@@ -5,7 +5,7 @@ use vicinal_planner::Recall;
 use vicinal_segment::{Candidate, MultiQuery, MultiQuestion, MultiSearch, Passing, by_distance};
 use vicinal_types::{Effort, Result};
 
-use super::{Job, Part};
+use super::{Job, PartSearch};
 use crate::request::SearchReport;
 use crate::request::trees::StageSegment;
 use crate::trees::forest::{Action, Checked};
@@ -24,12 +24,13 @@ struct Best {
     report: SearchReport,
 }
 
-impl Part {
+impl PartSearch {
     /// About the time of a stage, if it searches for a list of vectors.
     pub(super) fn multi_nanos(&self, stage: &Checked) -> u64 {
         let Action::Multi(query, effort) = &stage.action else { return 0 };
         let handed: usize = stage.inputs.iter().map(|at| self.forest.stages[*at].depth).sum();
-        let question = self.multi_question(query, *effort, (stage.depth, handed > 0));
+        let effort = if handed > 0 { Effort::Exact } else { *effort };
+        let question = self.multi_question(query, effort, stage.depth);
         let of_segment = |segment| {
             let plan = MultiSearch::new(segment, question, &Passing::live(segment)).plan();
             plan.ways().map(|(_, nanos)| nanos).fold(f64::MAX, f64::min)
@@ -41,21 +42,17 @@ impl Part {
         nanos
     }
 
-    /// Rescoring and pages are exact.
+    /// Pages are exact.
     fn multi_question<'a>(
         &'a self,
         query: &'a MultiQuery,
         effort: Effort,
-        (k, is_rescoring): (usize, bool),
+        k: usize,
     ) -> MultiQuestion<'a> {
         MultiQuestion {
             query,
             k,
-            effort: if is_rescoring || self.forest.paging.is_some() {
-                Effort::Exact
-            } else {
-                effort
-            },
+            effort: if self.forest.paging.is_some() { Effort::Exact } else { effort },
             score_min: f32::NEG_INFINITY,
             after: self.forest.cursor().map(|cursor| (cursor.score, cursor.id.borrowed())),
             cancel: &self.cancel,
@@ -66,12 +63,14 @@ impl Part {
 impl Job<'_> {
     pub(super) fn search_multi(
         &self,
-        (query, effort): (&MultiQuery, Effort),
+        query: &MultiQuery,
+        effort: Effort,
         among: Option<&[Passing]>,
     ) -> Result<Reply> {
+        let effort = if among.is_some() { Effort::Exact } else { effort };
         let question = MultiQuestion {
             score_min: self.radius().map_or(f32::NEG_INFINITY, f32::next_up),
-            ..self.part.multi_question(query, effort, (self.stage.depth, among.is_some()))
+            ..self.part.multi_question(query, effort, self.stage.depth)
         };
         let Best { rows, segments, recalls, report } = if self.is_grouped() {
             self.best_groups_of_lists(question)?
@@ -79,9 +78,9 @@ impl Job<'_> {
             self.best_lists(question, among)?
         };
         let recall = Some(Recall::of_segments(recalls.into_iter()));
-        self.attempt.note((SearchReport { recall, ..report }, Vec::new()));
+        self.attempt.note(SearchReport { recall, ..report }, Vec::new());
         let mut rows =
-            Vec::from_iter(rows.iter().map(|of| self.row((of.segment, of.row), -of.key)));
+            Vec::from_iter(rows.iter().map(|hit| self.row((hit.segment, hit.row), -hit.key)));
         if self.is_grouped() {
             self.give_keys(&mut rows)?;
         }
@@ -112,7 +111,7 @@ impl Job<'_> {
                 if passing.count == 0 || self.attempt.is_lost(self.view, at) {
                     return Ok(());
                 }
-                self.search_lists((at, &passing), question, &best)
+                self.search_lists(at, &passing, question, &best)
             })
         })?;
         Ok(best.into_inner())
@@ -121,7 +120,8 @@ impl Job<'_> {
     /// Adds the best rows of a segment. It looks only for those that reach the k-th score so far.
     fn search_lists(
         &self,
-        (at, passing): (usize, &Passing),
+        at: usize,
+        passing: &Passing,
         mut question: MultiQuestion<'_>,
         best: &Mutex<Best>,
     ) -> Result<()> {
@@ -137,7 +137,8 @@ impl Job<'_> {
         best.report.passing_rows += passing.count;
         best.report.distances += found.pairs;
         best.report.scanned_segments += u32::from(found.candidates.is_none());
-        best.recalls.push((passing.count, found.candidates.map_or(Recall::EXACT, |of| of.1)));
+        best.recalls
+            .push((passing.count, found.candidates.map_or(Recall::EXACT, |chosen| chosen.1)));
         let hits = found.hits.iter();
         best.rows.extend(hits.map(|hit| Candidate { key: -hit.score, segment: at, row: hit.row }));
         best.rows.sort_by(by_distance(self.view));

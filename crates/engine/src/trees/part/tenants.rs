@@ -25,7 +25,8 @@ pub(super) fn seen(
     live: &LiveCollection,
     forest: &Forest,
 ) -> Result<Seen> {
-    let keys = Vec::from_iter(forest.filters.iter().map(|of| handle.fixed_keys(of.as_ref())));
+    let keys =
+        Vec::from_iter(forest.filters.iter().map(|filter| handle.fixed_keys(filter.as_ref())));
     let leaves = forest.stages.iter().filter(|stage| stage.inputs.is_empty());
     let scopes = forest.stages.iter().filter_map(|stage| Some(stage.text()?.1.scope));
     let mut read = leaves.map(|stage| stage.filter).chain(scopes);

@@ -116,7 +116,7 @@ impl Rounds {
             WordPlan { word: word.to_owned(), rows, idf, summand }
         });
         let mut segments = state.segments.clone();
-        segments.sort_by_key(|of| (of.shard, of.segment));
+        segments.sort_by_key(|plan| (plan.shard, plan.segment));
         StagePlan {
             name: stage.name.clone(),
             kind,
@@ -165,6 +165,8 @@ impl Rounds {
             state.rows.len() >= stage.depth
                 && state.rows.last().is_some_and(|last| stage.order(last, row).is_lt())
         };
+        let inner = self.forest.common.inner_radius.filter(|_| stage.is_top);
+        let is_inside = |score| inner.is_some_and(|inner| stage.merit(score) > stage.merit(inner));
         let reason = match (state.judged.passes, &scored, &stage.action) {
             (None, ..) => "there is no such row",
             _ if self.is_example(at, id) => "it is an example",
@@ -180,6 +182,7 @@ impl Rounds {
             (_, None, Action::Sparse(..)) => "it shares no index with the query",
             (_, None, _) => "it has no vector in this column",
             (_, Some(row), _) if !stage.reaches(row.score()) => "its score is outside the radius",
+            (_, Some(row), _) if is_inside(row.score()) => "its score is inside the inner radius",
             _ if stage.is_top && self.forest.grouping.is_some() => {
                 "it is not among the best rows of the best groups"
             }

@@ -30,7 +30,7 @@ impl Rounds {
         rows.sort_unstable_by(|a, b| input.order(a, b));
         let relevances = comparable(FuseMethod::MinMax, input, &rows);
         let weighed = |(mut row, relevance): (Row, f64)| {
-            let unit = row.take_vector().map(|of| of.unit(diverse.kind)).transpose()?;
+            let unit = row.take_vector().map(|vector| vector.unit(diverse.kind)).transpose()?;
             row.set_score(1.0);
             Ok(Weighed { row, unit: unit.unwrap_or_default(), relevance, similarity: None })
         };
@@ -38,15 +38,15 @@ impl Rounds {
         pick(&mut all, stage, diverse);
         if let Some(TreeExplain::Why(id)) = &self.forest.explain {
             let name = self.forest.name_of(id);
-            self.states[at].weighed = all.iter().find(|of| of.row.id == name).map(|of| {
+            self.states[at].weighed = all.iter().find(|pick| pick.row.id == name).map(|pick| {
                 let terms = [
-                    ("relevance", Some(of.relevance)),
-                    ("similarity", of.similarity.map(f64::from)),
+                    ("relevance", Some(pick.relevance)),
+                    ("similarity", pick.similarity.map(f64::from)),
                 ];
-                (of.row.clone(), terms.map(|(name, value)| (name.to_owned(), value)).into())
+                (pick.row.clone(), terms.map(|(name, value)| (name.to_owned(), value)).into())
             });
         }
-        let picked = all.into_iter().take(stage.depth).map(|of| of.row).collect();
+        let picked = all.into_iter().take(stage.depth).map(|pick| pick.row).collect();
         self.keep(at, picked, Work::Score, 1);
         Ok(())
     }

@@ -55,6 +55,8 @@ impl Rounds {
     pub(super) fn is_example(&self, at: usize, name: &RowName) -> bool {
         let trees = self.forest.trees.iter().filter(|tree| tree.contains(&at));
         let stages = trees.flat_map(|tree| &self.forest.stages[tree.clone()]);
-        stages.filter_map(|stage| stage.examples.as_deref()).any(|of| of.rows().contains(name))
+        stages
+            .filter_map(|stage| stage.examples.as_deref())
+            .any(|given| given.rows().contains(name))
     }
 }

@@ -2,11 +2,10 @@
 //! can hold.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, engine, flush, insert, open, range, rows};
+use crate::fixture::{NAME, engine, filter, flush, insert, open, range, rows};
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_engine::{Count, Engine, RowFilter, Write};
-use vicinal_filter::Expression;
+use vicinal_engine::{Count, Engine, Write};
 use vicinal_storage::SimDisk;
 use vicinal_types::{
     Cancel, Clock as _, Column, ColumnId, ErrorKind, ScalarType, ScalarValue, SystemClock,
@@ -24,10 +23,6 @@ fn collection() -> (SimDisk, Engine) {
     let column = Column::scalar(ColumnId::default(), "long", ScalarType::String, false);
     engine.add_column("", NAME, Column { default, ..column }, None).expect("it has a default");
     (disk, engine)
-}
-
-fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 fn count(engine: &Engine, text: &str) -> u64 {

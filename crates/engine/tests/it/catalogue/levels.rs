@@ -2,7 +2,7 @@
 
 use super::documents::{document, replace};
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, contents, engine, insert, open, range, rows, sharded};
+use crate::fixture::{NAME, contents, engine, insert, open, range, refused, rows, sharded};
 use crate::segments::power::fail_power;
 use crate::segments::snapshot::{named, restore, take};
 use serde_json::json;
@@ -13,7 +13,7 @@ use vicinal_engine::{
 };
 use vicinal_filter::Expression;
 use vicinal_storage::{Disk, LogInspection, SimDisk};
-use vicinal_types::{CollectionSpec, ErrorKind, GroupId, Result};
+use vicinal_types::{CollectionSpec, GroupId};
 
 fn held(level: u32) -> Level {
     Level { in_force: level, held: Some(level), program: FEATURE_LEVEL }
@@ -21,12 +21,6 @@ fn held(level: u32) -> Level {
 
 fn several() -> CollectionSpec {
     CollectionSpec { name: "several".into(), ..sharded(3) }
-}
-
-#[track_caller]
-fn refused<T>(outcome: Result<T>, expected: &str) {
-    let error = outcome.map(drop).expect_err(expected);
-    assert!(error.kind() == ErrorKind::Invalid && error.to_string().contains(expected), "{error}");
 }
 
 pub(super) fn restarted(disk: &SimDisk, engine: Engine) -> Engine {

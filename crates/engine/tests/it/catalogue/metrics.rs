@@ -4,7 +4,7 @@ pub(crate) mod model;
 
 use crate::blocking::Blocking as _;
 use crate::cluster::rig::{Cluster, until};
-use crate::fixture::{NAME, engine, flush, open, rows, spec};
+use crate::fixture::{NAME, after_crash, engine, flush, open, rows, spec};
 use crate::segments::snapshot::{named, restore, take};
 use model::{METRICS, Model, QUERY, change, changeable, hits, score, with_type};
 use rand::rngs::SmallRng;
@@ -23,14 +23,6 @@ fn created(spec: CollectionSpec) -> (SimDisk, Engine) {
     let engine = open(&disk).expect("an empty disk");
     engine.create_collection("", spec, None).expect("a right declaration");
     (disk, engine)
-}
-
-fn after_crash(disk: &SimDisk, engine: Engine) -> Engine {
-    disk.power_off();
-    engine.close();
-    drop(engine);
-    disk.restart();
-    open(disk).expect("it recovers")
 }
 
 fn with_graph(mut spec: CollectionSpec) -> CollectionSpec {

@@ -4,9 +4,9 @@ mod embedded;
 mod model;
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, engine, flush, insert, open, range, vector};
+use crate::fixture::{NAME, after_crash, engine, filter, flush, insert, open, range, vector};
 use crate::segments::snapshot::{named, restore, take};
-use model::{Model, filter, hits, nullable};
+use model::{Model, hits, nullable};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use std::path::Path;
@@ -18,14 +18,6 @@ use vicinal_types::{
     Bitmap, Cancel, ColumnId, Effort, Ids, IndexKind, IndexSpec, Result, RowBatch, Schema,
     VectorInput, VectorOptions,
 };
-
-fn after_crash(disk: &SimDisk, engine: Engine) -> Engine {
-    disk.power_off();
-    engine.close();
-    drop(engine);
-    disk.restart();
-    open(disk).expect("it recovers")
-}
 
 /// Gives rows their vector of form 1 in a column.
 fn fill(engine: &Engine, column: ColumnId, ids: &[i64]) {

@@ -1,8 +1,8 @@
 //! Shards get and keep the copies that were declared.
 
 use super::rig::{Cluster, until};
-use super::steward::{impatient, loaded, refused, wait_places};
-use crate::fixture::{insert, sharded};
+use super::steward::{impatient, loaded, wait_places};
+use crate::fixture::{insert, refused, sharded};
 use std::time::Duration;
 use vicinal_engine::{Applicant, Contact, EngineOptions, ReplicaRole, ShardStatus};
 use vicinal_types::{CollectionSpec, GroupId, NodeId};

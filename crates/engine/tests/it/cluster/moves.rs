@@ -2,8 +2,8 @@
 
 use super::copies::{declared, first_shard, slow_third};
 use super::rig::{Cluster, until};
-use super::steward::{loaded, refused, wait_places};
-use crate::fixture::{NAME, insert, range};
+use super::steward::{loaded, wait_places};
+use crate::fixture::{NAME, insert, range, refused};
 use vicinal_engine::{ApplyMode, NodeState};
 use vicinal_types::{Cancel, CollectionSpec, GroupId, Ids, NodeId};
 

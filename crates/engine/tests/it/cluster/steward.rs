@@ -2,10 +2,10 @@
 //! are refused.
 
 use super::rig::{Cluster, until};
-use crate::fixture::{insert, range, sharded};
+use crate::fixture::{insert, range, refused, sharded};
 use std::time::Duration;
 use vicinal_engine::{ApplyMode, EngineOptions, NodeState, ReplicaRole, Standing};
-use vicinal_types::{CollectionSpec, ErrorKind, NodeId, Result};
+use vicinal_types::{CollectionSpec, NodeId};
 
 pub(super) fn impatient(options: &mut EngineOptions) {
     options.cluster.as_mut().expect("a peer port").replace_after = Duration::from_secs(4);
@@ -32,12 +32,6 @@ pub(super) fn wait_places(cluster: &Cluster, group: usize, voters: &[u64], reade
             && with(ReplicaRole::Voter) == voters
             && with(ReplicaRole::Reader) == readers
     });
-}
-
-#[track_caller]
-pub(super) fn refused(outcome: Result<()>, reason: &str) {
-    let error = outcome.expect_err(reason);
-    assert!(error.kind() == ErrorKind::Invalid && error.to_string().contains(reason), "{error}");
 }
 
 #[test]

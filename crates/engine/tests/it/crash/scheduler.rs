@@ -244,3 +244,10 @@ impl State {
         all.filter(|(thread, _)| !is_running(*thread) && !is_blocked(*thread)).collect()
     }
 }
+
+/// Steps the engine's threads until none has anything to do.
+pub(crate) fn work(engine: &Engine) {
+    let threads =
+        || [EngineThread::Log, EngineThread::Apply].into_iter().chain(JOBS.map(EngineThread::Job));
+    while threads().any(|thread| engine.step(thread)) {}
+}

@@ -1,15 +1,14 @@
 //! A store that is away, hangs, is full or is damaged.
 
-use super::twins::{
-    ROWS, Twins, assert_same_rows, exact, filter, query, renumber, rows, spec, tiers_of,
-};
+use super::twins::{ROWS, Twins, assert_same_rows, exact, query, renumber, rows, spec, tiers_of};
 use crate::blocking::Blocking;
 use crate::cluster::rig::until;
+use crate::fixture::filter;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
-use vicinal_engine::{Get, Scroll, Search, Write};
+use vicinal_engine::{Get, Scroll, Search, Stage, StageKind, TreeSearch, Write};
 use vicinal_storage::{SimDisk, SimObjects, SimPieceCache, StoreFaults};
-use vicinal_types::{Cancel, Clock as _, ErrorKind, Ids, Metric, SystemClock, Tier};
+use vicinal_types::{Cancel, Clock as _, Effort, ErrorKind, Ids, Metric, SystemClock, Tier};
 
 const AWAY: StoreFaults =
     StoreFaults { one_in: 0, is_away: true, hangs: false, is_full: false, denies: false };
@@ -153,6 +152,45 @@ fn while_the_store_hangs_near_searches_and_hits_of_l2_get_through() {
     twins.engine.collection("", "far").unwrap().search(query(1, 10), Cancel::never(), done);
     twins.engine.close();
     assert!(!receiver.recv().is_ok_and(|answer| answer.is_ok()));
+}
+
+#[test]
+fn costly_far_trees_wait_in_the_search_queue_and_hold_up_no_near_search() {
+    let twins = Twins::new();
+    let start = |twins: &Twins, name: &str| {
+        let tree = |number| {
+            Stage::new(
+                StageKind::Dense("v".into(), query(number, 1).queries, Effort::Exact),
+                Vec::new(),
+            )
+        };
+        let search = TreeSearch {
+            trees: (0..64).map(tree).collect(),
+            common: query(0, 5),
+            highlight: false,
+            explain: None,
+        };
+        let (sender, receiver) = mpsc::channel();
+        let done = Box::new(move |answer: vicinal_types::Result<_>| {
+            sender.send(answer.map(|_| std::thread::current().name().unwrap().to_owned())).unwrap();
+        });
+        twins.engine.collection("", name).unwrap().search_trees(search, &[], Cancel::never(), done);
+        receiver
+    };
+    start(&twins, "far").recv().unwrap().unwrap();
+    let thread = start(&twins, "far").recv().unwrap().unwrap();
+    assert!(thread.starts_with("search"), "what L1 has is computed by {thread}");
+
+    let twins = twins.cold();
+    twins.store.set_faults(StoreFaults { hangs: true, ..StoreFaults::default() });
+    let far = Vec::from_iter((0..16).map(|_| start(&twins, "far")));
+    assert!(start(&twins, "near").recv().unwrap().unwrap().starts_with("search"));
+    until("waiting for the store takes no room in the queue", || {
+        twins.engine.stats().admission.nanos == 0
+    });
+    assert!(far.iter().all(|answer| answer.try_recv().is_err()), "the others wait");
+    twins.store.set_faults(StoreFaults::default());
+    assert!(far.iter().all(|answer| answer.recv().unwrap().unwrap().starts_with("far")));
 }
 
 #[test]

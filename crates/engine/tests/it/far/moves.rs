@@ -1,10 +1,9 @@
 //! Writes, merges and changes of the tier keep every value.
 
-use super::twins::{
-    ROWS, Twins, assert_same_rows, exact, filter, renumber, rows, tiers_of, vector,
-};
+use super::twins::{ROWS, Twins, assert_same_rows, exact, renumber, rows, tiers_of, vector};
 use crate::blocking::Blocking;
 use crate::cluster::rig::until;
+use crate::fixture::filter;
 use arrow_array::StringArray;
 use std::sync::Arc;
 use std::time::Duration;

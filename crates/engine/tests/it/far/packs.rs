@@ -1,7 +1,8 @@
 //! One pack that is lost, damaged, archived or slow costs its own rows, and no others.
 
-use super::twins::{Twins, assert_same, assert_same_rows, exact, filter, renumber, rows, spec};
+use super::twins::{Twins, assert_same, assert_same_rows, exact, renumber, rows, spec};
 use crate::blocking::Blocking as _;
+use crate::fixture::filter;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use vicinal_cluster_tests::{Trace, sweep};

@@ -1,10 +1,10 @@
 //! Every read gives from a far collection what it gives from a near one.
 
 use super::twins::{
-    DIM, ROWS, Twins, assert_same, assert_same_rows, exact, filter, ids, query, rows, tiers_of,
-    vector,
+    DIM, ROWS, Twins, assert_same, assert_same_rows, exact, query, rows, tiers_of, vector,
 };
 use crate::blocking::Blocking;
+use crate::fixture::{filter, ids};
 use crate::segments::export::pages;
 use std::sync::{OnceLock, mpsc};
 use vicinal_engine::{Count, Explain, GroupHits, Scroll, Search, Way, Write};

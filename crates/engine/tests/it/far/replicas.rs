@@ -1,8 +1,10 @@
 //! Far segments in a cluster: one pack for all replicas.
 
-use super::twins::{ROWS, assert_same_rows, filter, renumber, rows, spec, tiers_of};
+use super::twins::{ROWS, assert_same_rows, renumber, rows, spec, tiers_of};
 use crate::blocking::Blocking;
+use crate::catalogue::store::packs;
 use crate::cluster::rig::{Cluster, until};
+use crate::fixture::filter;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{ApplyMode, Write};
@@ -41,16 +43,12 @@ fn settle(cluster: &Cluster, node: u64, segments: (usize, usize)) {
     assert_same_rows(&engine);
 }
 
-fn packs(store: &SimObjects) -> usize {
-    store.edit(|objects| objects.keys().filter(|name| name.ends_with(".pack")).count())
-}
-
 #[test]
 fn replicas_share_one_pack_and_each_fetches_the_values_of_updates() {
     let (cluster, store) = start();
     write(&cluster, &Write::Insert(rows(0..1_000)));
     (1..=3).for_each(|node| settle(&cluster, node, (1, 0)));
-    assert_eq!(packs(&store), 1);
+    assert_eq!(packs(&store).len(), 1);
     (0..9).for_each(|number| write(&cluster, &renumber(&format!("number == {number}"), 200)));
     write(&cluster, &Write::DeleteWhere(filter("number == 50")));
     (1..=3).for_each(|node| settle(&cluster, node, (2, 0)));
@@ -63,7 +61,7 @@ fn replicas_share_one_pack_and_each_fetches_the_values_of_updates() {
         until("the segments are near", || tiers_of(&cluster.node(node)).0 == 0);
         assert_same_rows(&cluster.node(node));
     }
-    until("the packs are swept", || packs(&store) == 0);
+    until("the packs are swept", || packs(&store).is_empty());
 }
 
 #[test]
@@ -81,7 +79,7 @@ fn a_leader_that_dies_while_it_packs_leaves_only_garbage() {
     };
     until("the pack is uploaded", || {
         let _late = cluster.node(leader).flush("", "far", true, &soon());
-        packs(&store) > 0
+        !packs(&store).is_empty()
     });
     store.set_faults(StoreFaults { one_in: 10, ..StoreFaults::default() });
     cluster.crash(leader);
@@ -89,7 +87,7 @@ fn a_leader_that_dies_while_it_packs_leaves_only_garbage() {
     store.set_faults(StoreFaults::default());
     drop(cluster.start(leader));
     settle(&cluster, leader, (1, 0));
-    until("the segment has one pack", || packs(&store) == 1);
+    until("the segment has one pack", || packs(&store).len() == 1);
     (1..=3).for_each(|node| assert_same_rows(&cluster.node(node)));
 }
 
@@ -105,6 +103,6 @@ fn a_new_reader_copies_no_far_values() {
     until("the reader has the rows", || {
         cluster.node(node).count("", "far").is_ok_and(|rows| rows == ROWS.cast_unsigned())
     });
-    assert_eq!((tiers_of(&cluster.node(node)), packs(&store)), ((1, 0), 1));
+    assert_eq!((tiers_of(&cluster.node(node)), packs(&store).len()), ((1, 0), 1));
     assert!(cluster.file_bytes() - before < ROWS.cast_unsigned() * 256 / 2);
 }

@@ -1,15 +1,13 @@
 //! A far and a near collection that get the same writes, and must give the same answers.
 
 use crate::blocking::Blocking;
-use crate::fixture::options;
+use crate::fixture::{filter, ids, options};
 use arrow_array::{Int64Array, StringArray};
 use std::ops::Range;
 use std::sync::Arc;
 use vicinal_engine::{
-    ApplyMode, Engine, EngineOptions, FarWork, RowFilter, Search, SearchAnswer, Selection, Update,
-    Write,
+    ApplyMode, Engine, EngineOptions, FarWork, Search, SearchAnswer, Selection, Update, Write,
 };
-use vicinal_filter::Expression;
 use vicinal_storage::{SimDisk, SimObjects, SimPieceCache};
 use vicinal_types::{
     Cancel, CollectionSpec, Column, ColumnId, Effort, ElementType, IdType, Ids, IndexKind,
@@ -73,10 +71,6 @@ pub(super) fn rows(ids: Range<i64>) -> RowBatch {
     }
 }
 
-pub(super) fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a healthy engine and right input"))
-}
-
 /// An update that keeps the vector and the text.
 pub(super) fn renumber(rows: &str, number: i64) -> Write {
     let scalars = vec![(ColumnId(3), Arc::new(Int64Array::from(vec![number])) as _)];
@@ -95,11 +89,6 @@ pub(super) fn query(number: i64, k: usize) -> Search {
 
 pub(super) fn exact(number: i64, k: usize) -> Search {
     Search { effort: Effort::Exact, columns: vec!["**".into()], ..query(number, k) }
-}
-
-pub(super) fn ids(rows: &RowBatch) -> Vec<i64> {
-    let Ids::Int(ids) = &rows.ids else { panic!("integer ids") };
-    ids.clone()
 }
 
 pub(super) fn assert_same(far: &RowBatch, near: &RowBatch) {

@@ -2,6 +2,7 @@
 
 use crate::blocking::Blocking as _;
 use crate::fixture;
+use crate::fixture::ids;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::{Arc, LazyLock, Mutex, OnceLock};
@@ -235,15 +236,6 @@ pub(super) fn filter(text: &str, parameters: &[(&str, i64)]) -> RowFilter {
 
 pub(super) fn search_for(query: &[f32; DIM]) -> Search {
     Search::new(VectorInput::Floats(query.to_vec()), 10)
-}
-
-pub(super) fn search(engine: &Engine, search: Search) -> SearchAnswer {
-    engine.search_blocking("", NAME, search, Cancel::never()).expect("a search")
-}
-
-pub(super) fn ids(rows: &RowBatch) -> Vec<i64> {
-    let Ids::Int(ids) = &rows.ids else { panic!("integer ids") };
-    ids.clone()
 }
 
 pub(super) fn found(answer: &SearchAnswer) -> Vec<i64> {

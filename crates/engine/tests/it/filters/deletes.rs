@@ -2,7 +2,7 @@
 
 use super::data::{self, NAME, delete_where, filter, spec, write};
 use crate::blocking::Blocking as _;
-use crate::fixture::{open, options};
+use crate::fixture::{self, open, options};
 use crate::segments::power::fail_power;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ fn contents(engine: &Engine) -> BTreeSet<i64> {
     let scroll = Scroll { limit: 16_000, ..Scroll::default() };
     let page = engine.scroll_where("", NAME, &scroll, &Cancel::never()).expect("a page");
     assert!(page.next.is_none(), "all rows are on one page");
-    data::ids(&page.rows).into_iter().collect()
+    fixture::ids(&page.rows).into_iter().collect()
 }
 
 fn create(disk: &SimDisk) -> Result<Engine> {

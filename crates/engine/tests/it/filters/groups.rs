@@ -2,7 +2,7 @@
 
 use super::data::{self, DIM, NAME, Row};
 use crate::blocking::Blocking as _;
-use crate::fixture::open;
+use crate::fixture::{self, open};
 use arrow_array::{ArrayRef, BooleanArray, Float32Array, Int8Array, Int64Array, StringArray};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -110,7 +110,7 @@ fn search_for(
 }
 
 fn find(engine: &Engine, asked: &Search) -> QueryHits {
-    data::search(engine, asked.clone()).results.remove(0)
+    fixture::search(engine, asked.clone()).results.remove(0)
 }
 
 /// The groups that an exact search finds, nearest first, and all their rows by distance.
@@ -151,7 +151,7 @@ fn check(engine: &Engine, rows: &[Row], asked: &Search, query: &[f32; DIM]) -> (
         .map(|(_, rows)| rows.iter().take(size).map(|row| row.id).collect::<Vec<_>>())
         .collect();
     let hits = find(engine, asked);
-    let ids = data::ids(&hits.rows);
+    let ids = fixture::ids(&hits.rows);
     let at = format!("{column} {:?} {:?} {query:?}", asked.group_by, asked.effort);
     assert_eq!(hits.groups.len(), wanted.len(), "{at}");
     assert_eq!(ids.iter().collect::<BTreeSet<_>>().len(), ids.len(), "{at}");
@@ -231,7 +231,7 @@ fn few_groups_take_an_index_and_not_a_scan() {
         let mut distances = 0;
         for query in (0..10).map(data::query) {
             let asked = search_for(&query, column, (3, 1, 0));
-            distances += data::search(&engine, asked).report.distances;
+            distances += fixture::search(&engine, asked).report.distances;
         }
         // The growing segment is always scanned.
         let all = 10 * rows.len() as u64;
@@ -247,7 +247,7 @@ fn a_batch_groups_for_each_query_as_for_it_alone() {
         let queries: Vec<_> = (0..40).map(data::query).collect();
         let floats = VectorInput::Floats(queries.concat());
         let all = search_for(&queries[0], "at", (5, 2, 1));
-        let all = data::search(&engine, Search { queries: floats, ..all });
+        let all = fixture::search(&engine, Search { queries: floats, ..all });
         for (query, hits) in queries.iter().zip(&all.results) {
             let alone = find(&engine, &search_for(query, "at", (5, 2, 1)));
             assert_eq!((&alone.rows.ids, &alone.groups), (&hits.rows.ids, &hits.groups), "{name}");

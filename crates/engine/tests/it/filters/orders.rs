@@ -3,6 +3,7 @@
 use super::data::{self, NAME, Row};
 use super::groups;
 use crate::blocking::Blocking as _;
+use crate::fixture;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use vicinal_engine::{Direction, Engine, OrderBy, Page, Scroll, Write};
@@ -25,7 +26,7 @@ fn walk(engine: &Engine, mut scroll: Scroll, mut between: impl FnMut(&[i64])) ->
     let mut all = Vec::new();
     loop {
         let page = page(engine, &scroll).expect("a page");
-        let ids = data::ids(&page.rows);
+        let ids = fixture::ids(&page.rows);
         assert!(ids.len() == scroll.limit || page.next.is_none(), "{} rows", ids.len());
         all.extend(ids);
         between(&all);

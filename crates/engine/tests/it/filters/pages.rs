@@ -3,7 +3,7 @@
 use super::collection;
 use super::data::{self, DIM, NAME, Row};
 use crate::blocking::Blocking as _;
-use crate::fixture::open;
+use crate::fixture::{self, open};
 use std::collections::BTreeSet;
 use vicinal_engine::{Engine, GroupHits, Search, SearchReport, Write};
 use vicinal_storage::SimDisk;
@@ -21,7 +21,7 @@ struct Page {
 fn page(engine: &Engine, asked: Search) -> Result<Page> {
     let mut answer = engine.search_blocking("", NAME, asked, Cancel::never())?;
     let hits = answer.results.remove(0);
-    let ids = data::ids(&hits.rows);
+    let ids = fixture::ids(&hits.rows);
     let (next, report) = (hits.next, answer.report);
     Ok(Page { hits: ids.into_iter().zip(hits.scores).collect(), next, report })
 }

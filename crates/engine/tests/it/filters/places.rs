@@ -2,12 +2,11 @@
 
 use super::data::{self, NAME};
 use crate::blocking::Blocking as _;
-use crate::fixture::open;
+use crate::fixture::{filter, open};
 use arrow_array::{ArrayRef, Float64Array, StringArray};
 use std::ops::Range;
 use std::sync::Arc;
-use vicinal_engine::{Engine, RowFilter, Write};
-use vicinal_filter::Expression;
+use vicinal_engine::{Engine, Write};
 use vicinal_storage::SimDisk;
 use vicinal_types::{
     Cancel, CollectionSpec, Column, ColumnId, IndexKind, IndexSpec, RowBatch, ScalarType, Schema,
@@ -35,10 +34,6 @@ fn batch(ids: Range<i64>) -> RowBatch {
         Arc::new(StringArray::from_iter_values(places().map(|(a, b)| format!("[{b}, {a}]")))),
     ];
     RowBatch { scalars: (2..).map(ColumnId).zip(columns).collect(), ..data::batch(ids.clone()) }
-}
-
-fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 fn count(engine: &Engine, text: &str) -> u64 {

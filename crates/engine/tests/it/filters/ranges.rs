@@ -3,6 +3,7 @@
 use super::collection;
 use super::data::{self, DIM, NAME, Row};
 use crate::blocking::Blocking as _;
+use crate::fixture;
 use std::collections::HashMap;
 use vicinal_engine::{Engine, QueryHits, Search};
 use vicinal_types::{Cancel, Effort, Error, IndexSpec, VectorInput};
@@ -43,7 +44,7 @@ impl Ranked {
 }
 
 fn find(engine: &Engine, search: Search) -> QueryHits {
-    data::search(engine, search).results.remove(0)
+    fixture::search(engine, search).results.remove(0)
 }
 
 fn refused(engine: &Engine, search: Search) -> Error {
@@ -60,7 +61,7 @@ fn check(engine: &Engine, ranked: &Ranked, asked: &Search) -> (usize, usize) {
     let passing = ranked.rows.iter().filter(|row| passes(row)).skip(asked.offset).take(asked.k);
     let expected: Vec<f32> = passing.map(|row| row.score).collect();
     let hits = find(engine, asked.clone());
-    let ids = data::ids(&hits.rows);
+    let ids = fixture::ids(&hits.rows);
     assert!(hits.scores.is_sorted() && ids.len() <= expected.len());
     for (id, score) in ids.iter().zip(&hits.scores) {
         let place = ranked.places.get(id);
@@ -119,7 +120,7 @@ fn a_batch_within_bounds_answers_each_query_as_it_would_be_alone() {
         };
         let queries: Vec<_> = (0..70).map(data::query).collect();
         let all = Search::new(VectorInput::Floats(queries.concat()), 1);
-        let all = data::search(&engine, bounds(all));
+        let all = fixture::search(&engine, bounds(all));
         for (query, hits) in queries.iter().zip(&all.results) {
             let alone = find(&engine, bounds(data::search_for(query)));
             assert_eq!(alone.rows.ids, hits.rows.ids, "{name}");
@@ -133,11 +134,11 @@ fn a_score_at_the_radius_is_out_and_one_at_the_inner_radius_is_in() {
     let (_, engine, _) = collection(IndexSpec::default());
     let all = Search { effort: Effort::Exact, ..data::search_for(&data::query(1)) };
     let QueryHits { rows, scores, .. } = find(&engine, all.clone());
-    let ids = data::ids(&rows);
+    let ids = fixture::ids(&rows);
     let bounded = Search { radius: Some(scores[6]), inner_radius: Some(scores[2]), ..all.clone() };
-    assert_eq!(data::ids(&find(&engine, bounded).rows), ids[2..6]);
+    assert_eq!(fixture::ids(&find(&engine, bounded).rows), ids[2..6]);
     let behind = Search { offset: 4, k: 6, ..all };
-    assert_eq!(data::ids(&find(&engine, behind).rows), ids[4..]);
+    assert_eq!(fixture::ids(&find(&engine, behind).rows), ids[4..]);
     engine.close();
 }
 

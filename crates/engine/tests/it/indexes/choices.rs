@@ -1,16 +1,15 @@
 //! Which index a segment gets, and that it keeps it.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, flush, flush_collection, open, options};
+use crate::fixture::{NAME, flush, flush_collection, index, one_column, open, options};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{ApplyMode, Description, Engine, Search, SegmentIndexDescription, Write};
 use vicinal_storage::{Disk, ManifestStore, SimDisk};
 use vicinal_types::{
-    Cancel, Clock as _, CollectionSpec, Column, ColumnId, ElementType, IdType, Ids, IndexCodes,
-    IndexKind, IndexObjective, IndexSpec, Metric, RecallTarget, RowBatch, Schema, SystemClock,
-    VectorInput, VectorType,
+    Cancel, Clock as _, CollectionSpec, ColumnId, Ids, IndexCodes, IndexKind, IndexObjective,
+    IndexSpec, Metric, RecallTarget, RowBatch, SystemClock, VectorInput,
 };
 
 const DIM: usize = 48;
@@ -30,12 +29,7 @@ fn vector(id: i64) -> impl Iterator<Item = f32> {
 }
 
 fn declared(index: IndexSpec) -> CollectionSpec {
-    let dim = u32::try_from(DIM).expect("few");
-    let kind = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a right type");
-    let columns = vec![Column::vector(ColumnId(1), "v", kind)];
-    let mut spec = CollectionSpec::new(NAME, Schema::new(IdType::Int64, columns).expect("right"));
-    spec.indexes.insert("v".into(), index);
-    spec
+    one_column(DIM, Metric::L2, index)
 }
 
 /// A collection of one sealed segment.
@@ -63,12 +57,6 @@ fn create_as(engine: &Engine, declared: CollectionSpec) {
 
 fn describe(engine: &Engine) -> Description {
     engine.describe("", NAME).expect("there")
-}
-
-fn index(engine: &Engine) -> SegmentIndexDescription {
-    let described = describe(engine);
-    assert!(described.fully_indexed, "{described:?}");
-    described.segments[0].indexes[0].clone()
 }
 
 /// Changes the declaration while searches run. Returns the resulting index, and whether its build

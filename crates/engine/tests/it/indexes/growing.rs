@@ -2,7 +2,7 @@
 //! even while the segment is sealed and indexed.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, delete, flush, insert, open, range, spec, upsert, vector};
+use crate::fixture::{NAME, delete, flush, hit_ids, insert, open, range, spec, upsert, vector};
 use crate::searches::explain::explain;
 use vicinal_engine::{Engine, GroupHits, Search, SearchAnswer, SearchPlan};
 use vicinal_storage::SimDisk;
@@ -25,13 +25,6 @@ fn search(engine: &Engine, id: i64, form: i64, effort: Effort) -> SearchAnswer {
     engine.search_blocking("", NAME, search, Cancel::never()).expect("a search")
 }
 
-fn ids(answer: &SearchAnswer) -> Vec<i64> {
-    match &answer.results[0].rows.ids {
-        Ids::Int(ids) => ids.clone(),
-        Ids::Str(_) => panic!("integer ids"),
-    }
-}
-
 /// Waits until the number of compared rows is small and has stopped falling, which means that all
 /// rows are in the graph.
 fn wait_for_graph(engine: &Engine) {
@@ -51,8 +44,8 @@ fn wait_for_graph(engine: &Engine) {
 fn check_recall(engine: &Engine, form: i64) {
     let (mut found, mut wanted) = (0, 0);
     for id in (0..ROWS).step_by(97) {
-        let exact = ids(&search(engine, id, form, Effort::Exact));
-        let near = ids(&search(engine, id, form, Effort::Candidates(64)));
+        let exact = hit_ids(&search(engine, id, form, Effort::Exact), 0);
+        let near = hit_ids(&search(engine, id, form, Effort::Candidates(64)), 0);
         assert_eq!(near.len(), exact.len());
         found += near.iter().filter(|id| exact.contains(id)).count();
         wanted += exact.len();
@@ -70,17 +63,17 @@ fn rows_are_found_as_soon_as_they_are_acknowledged_and_deleted_ones_never() {
     wait_for_graph(&engine);
     for id in ROWS..ROWS + 200 {
         insert(&engine, &[id], 0).expect("an insert");
-        assert_eq!(ids(&search(&engine, id, 0, Effort::Candidates(64)))[0], id);
+        assert_eq!(hit_ids(&search(&engine, id, 0, Effort::Candidates(64)), 0)[0], id);
     }
     upsert(&engine, &range(100..200), 1).expect("an upsert");
     delete(&engine, &range(300..400)).expect("a delete");
     for id in 0..500 {
-        let found = ids(&search(&engine, id, 0, Effort::Candidates(64)));
+        let found = hit_ids(&search(&engine, id, 0, Effort::Candidates(64)), 0);
         assert!(found.iter().all(|id| !(300..400).contains(id)), "{found:?}");
         let is_old = (100..200).contains(&id) || (300..400).contains(&id);
         assert!(is_old || found[0] == id, "{id}: {found:?}");
     }
-    assert_eq!(ids(&search(&engine, 150, 1, Effort::Candidates(64)))[0], 150);
+    assert_eq!(hit_ids(&search(&engine, 150, 1, Effort::Candidates(64)), 0)[0], 150);
     check_recall(&engine, 0);
     engine.close();
 }
@@ -104,9 +97,11 @@ fn a_graph_learns_while_it_grows_which_effort_is_enough() {
     assert!(effort < assumed, "{effort}");
     let (mut found, mut wanted) = (0, 0);
     for id in 0..200 {
-        let exact = ids(&search(&engine, id, 1, Effort::Exact));
-        found +=
-            ids(&search(&engine, id, 1, target)).iter().filter(|id| exact.contains(id)).count();
+        let exact = hit_ids(&search(&engine, id, 1, Effort::Exact), 0);
+        found += hit_ids(&search(&engine, id, 1, target), 0)
+            .iter()
+            .filter(|id| exact.contains(id))
+            .count();
         wanted += exact.len();
     }
     assert!(found * 100 >= wanted * 94, "{found} of {wanted} neighbours were found");
@@ -131,7 +126,7 @@ fn a_segment_is_never_scanned_while_it_is_sealed_and_indexed() {
             let id = 1_000 + number;
             let answer = search(&engine, id, 0, Effort::Candidates(64));
             assert!(answer.report.distances < ROWS.cast_unsigned() * 3 / 4, "{:?}", answer.report);
-            assert_eq!(ids(&answer)[0], id);
+            assert_eq!(hit_ids(&answer, 0)[0], id);
             if number % 50 == 0 {
                 delete(&engine, &[50 + number / 50]).expect("a delete");
             }
@@ -140,7 +135,7 @@ fn a_segment_is_never_scanned_while_it_is_sealed_and_indexed() {
     });
     assert!(is_indexed);
     for id in 0..50 {
-        let found = ids(&search(&engine, id, 0, Effort::Candidates(64)));
+        let found = hit_ids(&search(&engine, id, 0, Effort::Candidates(64)), 0);
         assert!(!found.contains(&id), "{id} was deleted");
     }
     check_recall(&engine, 0);
@@ -172,8 +167,8 @@ fn groups_are_found_by_the_graph() {
         let full = |(is_null, rows)| rows == if is_null { 3 } else { 1 };
         assert!(rows(&near).len() == 8 && rows(&near).into_iter().all(full), "{:?}", rows(&near));
         assert!(near.report.distances < ROWS.cast_unsigned() * 3 / 4, "{:?}", near.report);
-        found += ids(&near).iter().filter(|id| ids(&exact).contains(id)).count();
-        wanted += ids(&exact).len();
+        found += hit_ids(&near, 0).iter().filter(|id| hit_ids(&exact, 0).contains(id)).count();
+        wanted += hit_ids(&exact, 0).len();
     }
     assert!(found * 100 >= wanted * 97, "{found} of {wanted} rows were found");
     engine.close();
@@ -193,7 +188,7 @@ fn several_queries_of_a_request_are_answered_as_each_alone() {
     let answer = engine.search_blocking("", NAME, batch, Cancel::never()).expect("a search");
     for (at, hits) in answer.results.iter().enumerate() {
         let id = i64::try_from(at).expect("few") * 7;
-        let alone = ids(&search(&engine, id, 0, effort));
+        let alone = hit_ids(&search(&engine, id, 0, effort), 0);
         assert_eq!(hits.rows.ids, Ids::Int(alone));
     }
     engine.close();

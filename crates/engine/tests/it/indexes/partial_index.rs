@@ -1,7 +1,7 @@
 //! Frequent filters get a partial index, which finds the right rows.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, delete, range, vector};
+use crate::fixture::{NAME, delete, hit_ids, range, vector};
 use crate::searches::explain::{explain, filtered, two_segments};
 use std::time::Duration;
 use vicinal_engine::{Engine, Search, Way};
@@ -33,8 +33,7 @@ fn search_until_indexed(engine: &Engine) {
 fn found(engine: &Engine, id: i64, effort: Effort) -> Vec<i64> {
     let search = Search { effort, ..filtered(id, FILTER) };
     let answer = engine.search_blocking("", NAME, search, Cancel::never()).expect("a search");
-    let Ids::Int(ids) = &answer.results[0].rows.ids else { panic!("integer ids") };
-    ids.clone()
+    hit_ids(&answer, 0)
 }
 
 /// The share of the true neighbours among the passing rows that searches find.

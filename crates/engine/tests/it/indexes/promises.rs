@@ -1,24 +1,17 @@
 //! Tests the promised recall of searches that need more rows than first planned.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, vector};
+use crate::fixture::{hit_ids, search, vector};
 use crate::searches::explain::{two_segments, two_segments_with};
 use std::collections::BTreeSet;
 use vicinal_engine::{Engine, GroupHits, Search, SearchAnswer};
 use vicinal_planner::Grounds;
-use vicinal_types::{Cancel, Effort, Ids, IndexKind, IndexSpec, VectorInput};
+use vicinal_types::{Effort, IndexKind, IndexSpec, VectorInput};
 
 const QUERIES: i64 = 40;
 
-fn search(engine: &Engine, search: Search) -> SearchAnswer {
-    engine.search_blocking("", NAME, search, Cancel::never()).expect("a search")
-}
-
 fn ids(answer: &SearchAnswer) -> BTreeSet<i64> {
-    match &answer.results[0].rows.ids {
-        Ids::Int(ids) => ids.iter().copied().collect(),
-        Ids::Str(_) => panic!("integer ids"),
-    }
+    hit_ids(answer, 0).into_iter().collect()
 }
 
 /// The mean recall achieved, and the lowest bound reported.

@@ -2,14 +2,14 @@
 
 use crate::blocking::Blocking as _;
 use crate::catalogue::documents::document;
-use crate::fixture::{NAME, delete, flush, open, range};
+use crate::fixture::{NAME, delete, flush, index, one_column, open, range};
 use crate::searches::explain::{explain, filtered};
 use std::collections::BTreeSet;
 use vicinal_engine::{ApplyMode, Engine, Search, TrialRequest, TrialState, Write};
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, CollectionSpec, Column, ColumnId, Effort, ElementType, IdType, Ids, IndexCodes,
-    IndexKind, IndexSpec, Metric, Result, RowBatch, Schema, Tier, Tiering, VectorInput, VectorType,
+    Cancel, CollectionSpec, ColumnId, Effort, Ids, IndexCodes, IndexKind, IndexSpec, Metric,
+    Result, RowBatch, Tier, Tiering, VectorInput,
 };
 
 const DIM: i64 = 192;
@@ -47,11 +47,7 @@ fn truncated(kind: IndexKind) -> IndexSpec {
 }
 
 fn declared(index: IndexSpec) -> CollectionSpec {
-    let kind = VectorType::new(192, ElementType::F32, Metric::Cosine).expect("a right type");
-    let columns = vec![Column::vector(ColumnId(1), "v", kind)];
-    let mut spec = CollectionSpec::new(NAME, Schema::new(IdType::Int64, columns).expect("right"));
-    spec.indexes.insert("v".into(), index);
-    spec
+    one_column(192, Metric::Cosine, index)
 }
 
 fn apply(engine: &Engine, spec: CollectionSpec) -> Result<()> {
@@ -72,12 +68,6 @@ fn sealed(model: Model, index: IndexSpec) -> (SimDisk, Engine) {
     insert(&engine, model, range(0..ROWS));
     flush(&engine);
     (disk, engine)
-}
-
-fn index(engine: &Engine) -> String {
-    let described = engine.describe("", NAME).expect("it is there");
-    assert!(described.fully_indexed, "{described:?}");
-    described.segments[0].indexes[0].index.clone()
 }
 
 fn query(model: Model, number: i64) -> Search {
@@ -115,7 +105,7 @@ fn it_serves_through_filters_growth_merges_and_restarts() {
     let model = Model::Matryoshka;
     let (disk, engine) = sealed(model, truncated(IndexKind::Hnsw));
     let name = "HNSW m=16 ef_construction=32 codes=compact dimensions=32";
-    assert_eq!(index(&engine), name);
+    assert_eq!(index(&engine).index, name);
     assert_eq!(explain(&engine, query(model, 0), true).segments[0].index, name);
     assert!(check(&engine, model, |search| search), "the index is searched");
     check(&engine, model, |search| Search { k: 100, ..search });
@@ -135,7 +125,7 @@ fn it_serves_through_filters_growth_merges_and_restarts() {
         assert!(needs.contains("indexes over the first dimensions"), "{group}: {needs}");
     }
     let engine = open(&disk).expect("it opens");
-    assert_eq!(index(&engine), name);
+    assert_eq!(index(&engine).index, name);
     assert!(check(&engine, model, |search| search));
     engine.close();
 }
@@ -144,7 +134,7 @@ fn it_serves_through_filters_growth_merges_and_restarts() {
 fn it_changes_online_and_leaves_no_trace() {
     let model = Model::Matryoshka;
     let (disk, engine) = sealed(model, truncated(IndexKind::Auto));
-    assert!(index(&engine).ends_with("dimensions=32"), "{}", index(&engine));
+    assert!(index(&engine).index.ends_with("dimensions=32"), "{}", index(&engine).index);
     check(&engine, model, |search| search);
     let codes = IndexSpec { codes: IndexCodes::Sq8, ..truncated(IndexKind::Flat) };
     let lists = IndexSpec { dimensions: 16, lists: 40, ..truncated(IndexKind::IvfSq8) };
@@ -156,7 +146,7 @@ fn it_changes_online_and_leaves_no_trace() {
     ] {
         apply(&engine, declared(spec)).expect("a right declaration");
         flush(&engine);
-        assert_eq!(index(&engine), expected);
+        assert_eq!(index(&engine).index, expected);
         check(&engine, model, |search| search);
     }
     engine.close();

@@ -1,13 +1,13 @@
 //! Idle shards are left out of the ticker's rounds, until something wakes them.
 
 use crate::blocking::Blocking as _;
-use crate::crash::scheduler::JOBS;
+use crate::crash::scheduler::work;
 use crate::fixture::{NAME, delete, flush, insert, nearest, options, range, spec};
 use crate::searches::explain::filtered;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
+use vicinal_engine::EngineThread::{Job, Ticker};
 use vicinal_engine::{ApplyMode, Compaction, Engine, EngineOptions, JobKind, MemoryOptions};
 use vicinal_storage::SimDisk;
 use vicinal_types::{Cancel, CollectionSpec, Ids, IndexKind, IndexSpec, Metric, TestClock};
@@ -25,11 +25,6 @@ struct Node {
     clock: Arc<TestClock>,
     /// Memory that something outside the engine holds.
     ballast: Arc<AtomicU64>,
-}
-
-fn work(engine: &Engine) {
-    let threads = || [Log, Apply].into_iter().chain(JOBS.map(Job));
-    while threads().any(|thread| engine.step(thread)) {}
 }
 
 fn declared(kind: IndexKind) -> CollectionSpec {

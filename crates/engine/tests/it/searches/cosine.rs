@@ -2,13 +2,13 @@
 //! the cosines of the stored vectors.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, flush, open, spec};
+use crate::fixture::{NAME, flush, open, search, spec};
 use half::{bf16, f16};
 use vicinal_engine::{Engine, Search, SearchAnswer, Write};
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, Column, ColumnId, ColumnType, Effort, ElementType, IdType, Ids, IndexKind, IndexSpec,
-    Metric, RowBatch, Schema, VectorInput, VectorType,
+    Column, ColumnId, ColumnType, Effort, ElementType, IdType, Ids, IndexKind, IndexSpec, Metric,
+    RowBatch, Schema, VectorInput, VectorType,
 };
 
 const FLOATS: [ElementType; 3] = [ElementType::F32, ElementType::F16, ElementType::Bf16];
@@ -33,10 +33,6 @@ fn insert(engine: &Engine, first: i64, rows: &[Vec<f32>]) {
     let rows =
         RowBatch { ids: Ids::Int(ids), vectors, scalars: Vec::new(), null_vectors: Vec::new() };
     engine.write_blocking("", NAME, Write::Insert(rows), None).expect("an insert");
-}
-
-fn search(engine: &Engine, search: Search) -> SearchAnswer {
-    engine.search_blocking("", NAME, search, Cancel::never()).expect("a search")
 }
 
 fn exactly(queries: &[Vec<f32>], k: usize) -> Search {

@@ -1,7 +1,7 @@
 //! Searches that run out of time, and searches that wait for others of their database.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, flush, insert, options, range, rows, sharded, spec, vector};
+use crate::fixture::{NAME, flush, hit_ids, insert, options, range, rows, sharded, spec, vector};
 use parking_lot::{Condvar, Mutex};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -11,8 +11,8 @@ use vicinal_engine::{
 };
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, Clock, Effort, Error, ErrorKind, Ids, IndexKind, IndexSpec, Metric, Result,
-    SystemClock, TestClock, VectorInput,
+    Cancel, Clock, Effort, Error, ErrorKind, IndexKind, IndexSpec, Metric, Result, SystemClock,
+    TestClock, VectorInput,
 };
 
 const SEGMENTS: i64 = 4;
@@ -34,13 +34,6 @@ fn search(queries: i64, partial_ok: bool) -> Search {
     let floats = (0..queries).flat_map(|id| vector(id, 1)).collect();
     let search = Search::new(VectorInput::Floats(floats), 10);
     Search { partial_ok, effort: Effort::Exact, ..search }
-}
-
-fn ids(answer: &SearchAnswer, query: usize) -> Vec<i64> {
-    match &answer.results[query].rows.ids {
-        Ids::Int(ids) => ids.clone(),
-        Ids::Str(_) => panic!("integer ids"),
-    }
 }
 
 /// The segments missing from an answer, numbered from 0 in the order of their ids.
@@ -71,7 +64,7 @@ fn at_the_deadline_the_best_so_far_comes_back_if_it_is_welcome() {
             last = left;
             let refused = ask(search(queries, false), TestClock::looks(count));
             if left == 0 {
-                assert_eq!(ids(&answer, 0), ids(&whole, 0));
+                assert_eq!(hit_ids(&answer, 0), hit_ids(&whole, 0));
                 refused.expect("the time that is enough for all");
                 break;
             }
@@ -79,9 +72,9 @@ fn at_the_deadline_the_best_so_far_comes_back_if_it_is_welcome() {
             assert_eq!(error.kind(), ErrorKind::Deadline);
             // The results from all other segments are as good as without a deadline.
             for query in 0..usize::try_from(queries).expect("a few") {
-                let found = ids(&answer, query);
+                let found = hit_ids(&answer, query);
                 let is_there = |id: &i64| !without.contains(&(id / ROWS));
-                let best = ids(&whole, query).into_iter().filter(is_there);
+                let best = hit_ids(&whole, query).into_iter().filter(is_there);
                 assert!(best.clone().all(|id| found.contains(&id)), "{found:?} of {without:?}");
             }
         }
@@ -98,7 +91,7 @@ fn a_scan_that_the_deadline_ends_gives_what_it_compared() {
         let answer = engine.search_blocking("", NAME, search(1, true), TestClock::looks(count));
         let answer = answer.expect("it is welcome");
         let without = missing(&engine, &answer);
-        ids(&answer, 0).iter().any(|id| without.contains(&(id / ROWS)))
+        hit_ids(&answer, 0).iter().any(|id| without.contains(&(id / ROWS)))
     });
     assert!(partly, "rows of a segment that was not searched to its end are found");
     engine.close();
@@ -119,7 +112,7 @@ fn walks_give_what_they_saw() {
             assert!(answer.report.distances < 50_000, "it is a walk");
             break;
         }
-        cut += usize::from(!ids(&answer, 0).is_empty());
+        cut += usize::from(!hit_ids(&answer, 0).is_empty());
     }
     assert!(cut > 0, "rows of a segment that was not walked through to the end are found");
     engine.close();
@@ -348,7 +341,9 @@ fn scans_of_a_tenant_go_together_while_it_has_the_same_rows() {
     let ask = |name: &'static str, tenant: &str, cancel| {
         let sender = sender.clone();
         let done = Box::new(move |answer: Result<SearchAnswer>| {
-            sender.send((name, ids(&answer.expect("an answer"), 0)[0])).expect("the test waits");
+            sender
+                .send((name, hit_ids(&answer.expect("an answer"), 0)[0]))
+                .expect("the test waits");
         });
         let queries = VectorInput::Floats(vector(4, 0).repeat(20));
         let search = Search { queries, filter: Some(filter(tenant)), ..search(1, false) };

@@ -4,6 +4,7 @@ mod builds;
 mod lists;
 
 use crate::blocking::Blocking as _;
+use crate::blocking::until;
 use crate::fixture::{self, NAME, delete, flush, insert, options, range, spec, vector};
 use parking_lot::{Condvar, Mutex};
 use std::sync::Arc;
@@ -180,14 +181,6 @@ fn resident(device: &Arc<Held>) -> Engine {
     });
     device.batches.lock().clear();
     engine
-}
-
-fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let latest = SystemClock.now() + Duration::from_secs(600);
-    while !is_so() {
-        assert!(SystemClock.now() < latest, "waited in vain until {what}");
-        std::thread::park_timeout(Duration::from_millis(5));
-    }
 }
 
 /// A search of `queries` queries, each near the row of an id from `first` on.

@@ -1,7 +1,9 @@
 //! Tests that EXPLAIN agrees with the actual search.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, delete, engine, flush, insert, open, options, range, spec, vector};
+use crate::fixture::{
+    NAME, delete, engine, flush, hit_ids, insert, open, options, range, spec, vector,
+};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -13,7 +15,7 @@ use vicinal_filter::Expression;
 use vicinal_planner::Grounds;
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, Clock, CollectionSpec, Effort, ErrorKind, Ids, IndexKind, IndexSpec, Metric, Result,
+    Cancel, Clock, CollectionSpec, Effort, ErrorKind, IndexKind, IndexSpec, Metric, Result,
     SystemClock, VectorInput,
 };
 
@@ -262,8 +264,7 @@ fn usual_filters_find_what_others_do_before_and_after_rows_are_deleted() {
     let found = |id, filter: &str, effort| {
         let asked = Search { effort, ..filtered(id, filter) };
         let answer = engine.search_blocking("", NAME, asked, Cancel::never()).expect("a search");
-        let Ids::Int(ids) = &answer.results[0].rows.ids else { panic!("integer ids") };
-        ids.clone()
+        hit_ids(&answer, 0)
     };
     // If many rows pass, the graph is walked. If few pass, they are scanned.
     for (first, often, once) in [(0, "id < 3500", "id <= 3499"), (1, "id < 700", "id <= 699")] {

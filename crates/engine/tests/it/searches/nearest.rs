@@ -1,19 +1,17 @@
 //! Searches: over all kinds of segments at once, against the exact answer.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{DIM, NAME, delete, engine, flush, insert, range, spec, upsert, vector};
+use crate::fixture::{
+    DIM, NAME, delete, engine, flush, index, insert, range, search, spec, upsert, vector,
+};
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_engine::{ApplyMode, Engine, Search, SearchAnswer, SegmentIndexDescription};
+use vicinal_engine::{ApplyMode, Engine, Search};
 use vicinal_storage::SimDisk;
 use vicinal_types::{
     Cancel, Clock, CollectionSpec, Effort, ErrorKind, Ids, IndexKind, IndexSpec, Metric,
     SystemClock, VectorInput,
 };
-
-fn search(engine: &Engine, search: Search) -> SearchAnswer {
-    engine.search_blocking("", NAME, search, Cancel::never()).expect("a search")
-}
 
 fn l2(a: &[f32; DIM], b: &[f32; DIM]) -> f32 {
     a.iter().zip(b).map(|(a, b)| (a - b) * (a - b)).sum()
@@ -62,13 +60,6 @@ fn a_batch_answers_each_query_as_it_would_be_alone() {
         assert_eq!(alone.results[0].rows.ids, hits.rows.ids);
     }
     engine.close();
-}
-
-/// The index of the first segment, once everything is indexed.
-fn index(engine: &Engine) -> SegmentIndexDescription {
-    let described = engine.describe("", NAME).expect("there");
-    assert!(described.fully_indexed);
-    described.segments[0].indexes[0].clone()
 }
 
 fn with_hnsw(m: u32) -> CollectionSpec {

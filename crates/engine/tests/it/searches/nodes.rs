@@ -1,7 +1,9 @@
 //! Segments on the NUMA nodes of a synthetic topology.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, flush, insert, options, range, slow_at_comparing, spec, vector};
+use crate::fixture::{
+    NAME, flush, hit_ids, insert, options, range, slow_at_comparing, spec, vector,
+};
 use std::collections::BTreeSet;
 use std::fs;
 use std::sync::Arc;
@@ -11,7 +13,7 @@ use vicinal_engine::{
 use vicinal_planner::MachineProfile;
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, CollectionSpec, Effort, ErrorKind, Ids, IndexKind, IndexSpec, Metric, VectorInput,
+    Cancel, CollectionSpec, Effort, ErrorKind, IndexKind, IndexSpec, Metric, VectorInput,
 };
 
 const SEGMENTS: i64 = 4;
@@ -51,11 +53,7 @@ fn search(engine: &Engine, queries: i64, effort: Effort) -> SearchAnswer {
 }
 
 fn ids(answer: &SearchAnswer) -> Vec<Vec<i64>> {
-    let of_query = |ids: &Ids| match ids {
-        Ids::Int(ids) => ids.clone(),
-        Ids::Str(_) => panic!("integer ids"),
-    };
-    answer.results.iter().map(|hits| of_query(&hits.rows.ids)).collect()
+    (0..answer.results.len()).map(|query| hit_ids(answer, query)).collect()
 }
 
 fn searches(nodes: &[NodeStats]) -> u64 {

@@ -1,18 +1,13 @@
 //! An export shows one state, whatever happens while it is read.
 
 use crate::blocking::Blocking as _;
+use crate::blocking::wait;
 use crate::fixture::{NAME, contents, delete, flush, forms, insert, options, range, spec, upsert};
-use std::sync::{Arc, mpsc};
-use vicinal_engine::{Count, Done, Engine, EngineOptions, Export, ExportPlace, RowFilter};
+use std::sync::Arc;
+use vicinal_engine::{Count, Engine, EngineOptions, Export, ExportPlace, RowFilter};
 use vicinal_filter::Expression;
 use vicinal_storage::FileDisk;
 use vicinal_types::{Cancel, Metric, RowBatch};
-
-fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> T {
-    let (sender, receiver) = mpsc::channel();
-    start(Box::new(move |outcome| drop(sender.send(outcome))));
-    receiver.recv().expect("an outcome").expect("no error")
-}
 
 pub(crate) fn begin(engine: &Engine, filter: Option<&str>) -> Export {
     let filter = filter.map(|text| RowFilter::new(Expression::parse(text).expect("a filter")));

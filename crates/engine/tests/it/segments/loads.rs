@@ -1,12 +1,12 @@
 //! A load builds its index once.
 
 use crate::blocking::Blocking as _;
-use crate::crash::scheduler::JOBS;
+use crate::crash::scheduler::work;
 use crate::fixture::{NAME, delete, flush, insert, nearest, options, range, spec};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
-use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
+use vicinal_engine::EngineThread::Ticker;
 use vicinal_engine::{Compaction, Engine, EngineOptions};
 use vicinal_storage::{DiskCall, SimDisk};
 use vicinal_types::{IndexKind, IndexSpec, Metric, TestClock};
@@ -21,11 +21,6 @@ struct Node {
     clock: Arc<TestClock>,
     /// Index files that were written.
     builds: Arc<AtomicU64>,
-}
-
-fn work(engine: &Engine) {
-    let threads = || [Log, Apply].into_iter().chain(JOBS.map(Job));
-    while threads().any(|thread| engine.step(thread)) {}
 }
 
 impl Node {

@@ -4,8 +4,8 @@ use super::{check_sound, ids_of, three_shards};
 use crate::blocking::Blocking as _;
 use crate::catalogue::documents::{document, newer, replace};
 use crate::fixture::{
-    NAME, contents, delete, flush, forms, insert, open, options, range, rows, sharded, upsert,
-    vector,
+    NAME, contents, delete, filter, flush, forms, insert, open, options, range, rows, sharded,
+    upsert, vector,
 };
 use arrow_array::Int64Array;
 use std::path::Path;
@@ -13,10 +13,9 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use vicinal_engine::{
-    Count, Engine, EngineOptions, Get, RowFilter, Search, Selection, Update, Write, WriteOutcome,
+    Count, Engine, EngineOptions, Get, Search, Selection, Update, Write, WriteOutcome,
     give_up_damaged,
 };
-use vicinal_filter::Expression;
 use vicinal_storage::{Disk, Failure, SimDisk, Survivors};
 use vicinal_types::{
     Cancel, Clock as _, ColumnId, ErrorKind, Ids, RequestId, Result, SystemClock, VectorInput,
@@ -145,10 +144,6 @@ fn an_update_by_filter_names_the_shard_that_refused() {
     let updated = engine.count_where("", NAME, &filter("number = -1"), &Cancel::never());
     assert_eq!(updated.expect("a count"), ids_of(&engine, 3, &range(0..30)).len() as u64);
     engine.close();
-}
-
-fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 /// A stopped engine's disk with the ids below 90 in sealed segments.

@@ -2,6 +2,7 @@
 
 use super::check_sound;
 use crate::blocking::Blocking as _;
+use crate::blocking::until;
 use crate::catalogue::documents::document;
 use crate::crash::scheduler::JOBS;
 use crate::fixture::{
@@ -12,13 +13,10 @@ use crate::segments::snapshot::{restore, take};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
 use vicinal_engine::{ApplyMode, Engine, RestoreAs, Write};
 use vicinal_storage::{Disk as _, SimDisk};
-use vicinal_types::{
-    Cancel, Clock as _, CollectionSpec, ErrorKind, RequestId, Result, Scaling, Schema, SystemClock,
-};
+use vicinal_types::{Cancel, CollectionSpec, ErrorKind, RequestId, Result, Scaling, Schema};
 
 fn declare(engine: &Engine, spec: CollectionSpec) -> Result<Vec<String>> {
     let applied = engine.apply_collection("", spec, ApplyMode::default(), None)?;
@@ -29,22 +27,13 @@ fn declare(engine: &Engine, spec: CollectionSpec) -> Result<Vec<String>> {
         .collect())
 }
 
-#[track_caller]
-fn until(holds: impl Fn() -> bool) {
-    let end = SystemClock.now() + Duration::from_secs(120);
-    while !holds() {
-        assert!(SystemClock.now() < end, "it never holds");
-        std::thread::park_timeout(Duration::from_millis(5));
-    }
-}
-
 fn shard_count(engine: &Engine) -> usize {
     engine.collection("", NAME).expect("it is there").shard_count
 }
 
 fn split(engine: &Engine, shards: u32) {
     declare(engine, sharded(shards)).expect("more shards");
-    until(|| shard_count(engine) == shards as usize);
+    until("the shards have split", || shard_count(engine) == shards as usize);
 }
 
 /// Gives every thread of an engine without threads one step, and says whether any had work.
@@ -84,7 +73,7 @@ fn one_shard_becomes_six_under_writes_and_the_other_halves_are_merged_away() {
             (1..).find(write).expect("it ends") % 100
         });
         assert_eq!(declare(&engine, sharded(6)).expect("more shards"), ["shards 1 6"]);
-        until(|| shard_count(&engine) == 6 || writer.is_finished());
+        until("the shards have split", || shard_count(&engine) == 6 || writer.is_finished());
         is_done.store(true, Ordering::Relaxed);
         writer.join().expect("every write is counted once")
     });
@@ -203,7 +192,7 @@ fn a_shard_splits_by_its_size_only_if_that_is_declared() {
         2,
         "one round is enough"
     );
-    until(|| {
+    until("the splits are over", || {
         look_for_splits(&engine);
         shard_count(&engine) == 4
     });

@@ -4,7 +4,7 @@
 mod answers;
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{NAME, flush, options};
+use crate::fixture::{NAME, filter, flush, options};
 use answers::answers;
 use arrow_array::{ArrayRef, Int64Array, StringArray};
 use rand::rngs::SmallRng;
@@ -13,10 +13,9 @@ use rand::{Rng as _, SeedableRng as _};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{
-    CollectionHandle, Engine, EngineOptions, Missing, RowFilter, Selection, Terms, Update,
-    UpsertCondition, Write, WriteOutcome,
+    CollectionHandle, Engine, EngineOptions, Missing, Selection, Terms, Update, UpsertCondition,
+    Write, WriteOutcome,
 };
-use vicinal_filter::Expression;
 use vicinal_storage::SimDisk;
 use vicinal_types::{
     Bitmap, Cancel, Clock as _, CollectionSpec, Column, ColumnId, ElementType, IdType, Ids, Metric,
@@ -55,10 +54,6 @@ fn declared(id_type: IdType, shards: u32) -> CollectionSpec {
         CollectionSpec::new(NAME, Schema::new(id_type, columns).expect("a right schema"));
     spec.segments.max_rows = 40;
     CollectionSpec { shards, ttl: Some(Ttl { column: "until".into() }), ..spec }
-}
-
-fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 fn ids(id_type: IdType, numbers: &[i64]) -> Ids {

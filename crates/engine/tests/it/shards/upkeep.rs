@@ -2,23 +2,13 @@
 
 use super::{ids_of, three_shards};
 use crate::blocking::Blocking as _;
+use crate::blocking::until;
 use crate::fixture::{NAME, delete, flush, insert, nearest, open, options, range, sharded, upsert};
 use crate::searches::explain::{explain, filtered};
 use std::sync::Arc;
-use std::time::Duration;
 use vicinal_engine::{ApplyMode, Compaction, Engine, EngineOptions, EngineThread, Search, Way};
 use vicinal_storage::SimDisk;
-use vicinal_types::{
-    Cancel, Clock as _, IndexKind, IndexSpec, RowId, SlotRange, SystemClock, VectorInput,
-};
-
-fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let latest = SystemClock.now() + Duration::from_secs(600);
-    while !is_so() {
-        assert!(SystemClock.now() < latest, "waited in vain until {what}");
-        std::thread::park_timeout(Duration::from_millis(5));
-    }
-}
+use vicinal_types::{Cancel, IndexKind, IndexSpec, RowId, SlotRange, VectorInput};
 
 #[test]
 fn descriptions_have_totals_and_a_line_for_each_shard() {

@@ -9,9 +9,9 @@ use rand::{Rng as _, SeedableRng as _};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
-use vicinal_engine::{Compaction, Missing, WarmUp};
+use vicinal_engine::{Compaction, Missing};
 use vicinal_storage::{StoreFaults, Survivors};
-use vicinal_types::{IndexKind, IndexSpec, Tier};
+use vicinal_types::{IndexKind, IndexSpec, Tier, WarmUp};
 
 /// Shards of every collection.
 pub(super) const SHARDS: u32 = 3;

@@ -1,7 +1,7 @@
 //! Reads of every kind, with their answers as texts that can be compared.
 
-use super::rig::filter;
 use crate::blocking::wait_for;
+use crate::fixture::filter;
 use vicinal_engine::{
     Aggregate, CollectionHandle, Count, Direction, ExportPlace, Figure, Function, FuseMethod,
     GroupColumn, GroupHits, GroupOrder, OrderBy, QueryHits, Reading, RowFilter, Scroll, Search,

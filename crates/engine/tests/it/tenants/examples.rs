@@ -1,12 +1,13 @@
 //! Examples belong to one tenant.
 
+use crate::fixture::filter;
 use vicinal_engine::{
     CollectionHandle, Example, Recommend, RecommendMethod, Stage, StageKind, Write,
 };
 use vicinal_types::{Cancel, Effort, ErrorKind, IdType, Result, ScalarType};
 
 use super::answers::{Found, exact, found, tree};
-use super::rig::{PLAIN, Shape, engine, filter, names, under};
+use super::rig::{PLAIN, Shape, engine, names, under};
 use crate::blocking::wait_for;
 use crate::fixture;
 

@@ -3,7 +3,8 @@
 //! `VICINAL_TENANT_HISTORIES=1000` runs that many, and `VICINAL_TENANT_SEED` only one.
 
 use super::answers::{self, Found, exact, found, pages, scrolled, search};
-use super::rig::{self, NAME, NUMBER, Name, Shape, filter, listed, under};
+use super::rig::{self, NAME, NUMBER, Name, Shape, listed, under};
+use crate::fixture::filter;
 use arrow_array::Int64Array;
 use rand::prelude::*;
 use std::collections::BTreeSet;

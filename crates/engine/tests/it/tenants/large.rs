@@ -1,9 +1,10 @@
 //! Tenants that get segments of their own, and the cost of those that share them.
 
 use super::answers::{self, count, exact};
-use super::rig::{NAME, PLAIN, engine, filter, insert, listed, names, open};
+use super::rig::{NAME, PLAIN, engine, insert, listed, names, open};
 use crate::blocking::wait_for;
 use crate::cluster::rig::{Cluster, until};
+use crate::fixture::filter;
 use crate::segments::snapshot::{restore, take};
 use vicinal_engine::{
     CollectionHandle, Explain, ExplainedSegment, RestoreAs, Search, SegmentState, Write,

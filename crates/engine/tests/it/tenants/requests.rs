@@ -1,8 +1,9 @@
 //! Keys in requests: refusals, row rules, the shards that are reached, and scopes.
 
 use super::answers::{self, count, dense, exact, ranked, text, tree};
-use super::rig::{PLAIN, engine, filter, insert, listed, names, under};
+use super::rig::{PLAIN, engine, insert, listed, names, under};
 use crate::blocking::wait_for;
+use crate::fixture::filter;
 use arrow_array::{Int64Array, StringArray};
 use std::sync::Arc;
 use vicinal_engine::{

@@ -2,13 +2,11 @@
 
 use crate::blocking::wait_for;
 use crate::fixture;
+use crate::fixture::filter;
 use arrow_array::{ArrayRef, Int16Array, Int64Array, StringArray};
 use rand::prelude::*;
 use std::sync::Arc;
-use vicinal_engine::{
-    CollectionHandle, Engine, ListTenants, RowFilter, SparseVector, Terms, Write, sparse,
-};
-use vicinal_filter::Expression;
+use vicinal_engine::{CollectionHandle, Engine, ListTenants, SparseVector, Terms, Write, sparse};
 use vicinal_storage::{SimDisk, SimObjects};
 use vicinal_types::{
     Cancel, CollectionSpec, Column, ColumnId, ElementType, IdType, Ids, IndexKind, IndexSpec,
@@ -146,10 +144,6 @@ pub(super) fn names(sizes: &[i64]) -> Vec<Name> {
 pub(super) fn insert(collection: &CollectionHandle, names: &[Name]) {
     let written = collection.write_blocking(Write::Insert(PLAIN.rows(names, 0)), None);
     assert_eq!(written.expect("a write").inserted, names.len() as u64);
-}
-
-pub(super) fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 pub(super) fn under(collection: &CollectionHandle, rule: &str) -> CollectionHandle {

@@ -1,5 +1,6 @@
 //! Searches by examples: their errors, the types of vectors, and their limits.
 
+use crate::fixture::filter;
 use std::sync::Arc;
 
 use rand::prelude::*;
@@ -14,7 +15,7 @@ use vicinal_types::{
     RowBatch, RowId, Schema, VectorInput, VectorType, limits,
 };
 
-use super::rig::{Rig, best, by_parts, filter, found, hits, search, under};
+use super::rig::{Rig, best, by_parts, found, hits, search, under};
 use super::shaping::{diverse, near, why};
 use crate::fixture;
 

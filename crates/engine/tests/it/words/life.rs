@@ -1,5 +1,6 @@
 //! Text indexes come and go, and their files are lost.
 
+use crate::fixture::filter;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use vicinal_types::{
 };
 
 use super::corpus;
-use super::rig::{NAMES, Rig, best, filter, found, open, search, text};
+use super::rig::{NAMES, Rig, best, found, open, search, text};
 
 fn files(disk: &SimDisk) -> Vec<PathBuf> {
     disk.paths()

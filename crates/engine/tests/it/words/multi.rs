@@ -16,8 +16,8 @@ use vicinal_types::{
     ScalarType, Schema, VectorInput, VectorType,
 };
 
-use super::rig::{best, by_parts, filter, found, hits, open, search};
-use crate::fixture::flush_collection;
+use super::rig::{best, by_parts, found, hits, open, search};
+use crate::fixture::{filter, flush_collection};
 
 const DIM: usize = 16;
 const TOKENS: ColumnId = ColumnId(1);

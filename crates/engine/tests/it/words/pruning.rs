@@ -1,5 +1,6 @@
 //! Sparse searches are pruned once their recall is known, and only if they ask for it.
 
+use crate::fixture::filter;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use vicinal_types::{
 };
 
 use super::corpus::skewed;
-use super::rig::{best, by_parts, filter, hits, search, under};
+use super::rig::{best, by_parts, hits, search, under};
 use crate::fixture;
 
 const ROWS: i64 = 40_000;

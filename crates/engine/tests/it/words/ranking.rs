@@ -1,5 +1,6 @@
 //! Random trees agree with the oracle, and to the bit with each other, however the rows are laid out.
 
+use crate::fixture::filter;
 use std::panic::catch_unwind;
 
 use rand::prelude::*;
@@ -12,7 +13,7 @@ use vicinal_types::{Cancel, Effort, VectorInput};
 use super::corpus::{self, skewed, spelled};
 use super::oracle::{FILTERS, Oracle, passes};
 use super::patterns::some_text;
-use super::rig::{NAMES, Rig, best, by_parts, filter, found, hits, search, text, under};
+use super::rig::{NAMES, Rig, best, by_parts, found, hits, search, text, under};
 use crate::blocking::wait_for;
 
 pub(super) fn some_filter(random: &mut SmallRng, share: f64) -> Option<RowFilter> {

@@ -1,10 +1,11 @@
 //! Pages, highlights, explanations and refusals.
 
+use crate::fixture::filter;
 use vicinal_engine::{FuseMethod, Stage, StageKind, TreeExplain, TreeSearch, Write};
 use vicinal_types::{ErrorKind, Ids, RowId};
 
 use super::corpus::spelled;
-use super::rig::{Rig, best, by_parts, filter, found, hits, search, text, under};
+use super::rig::{Rig, best, by_parts, found, hits, search, text, under};
 
 fn fuse(inputs: Vec<Stage>) -> Stage {
     Stage::new(StageKind::Fuse(FuseMethod::Rrf(60.0)), inputs)

@@ -1,13 +1,13 @@
 //! Collections that get the same writes, and ways to search them.
 
+use crate::fixture::filter;
 use std::sync::Arc;
 
 use rand::prelude::*;
 use vicinal_engine::{
-    CollectionHandle, Engine, Reading, RowFilter, Search, Stage, StageKind, Terms, TreeAnswer,
-    TreeSearch, Write,
+    CollectionHandle, Engine, Reading, Search, Stage, StageKind, Terms, TreeAnswer, TreeSearch,
+    Write,
 };
-use vicinal_filter::Expression;
 use vicinal_storage::{Bug, SimDisk, SimObjects};
 use vicinal_types::{Cancel, CollectionSpec, Ids, Result, Tier, VectorInput};
 
@@ -104,10 +104,6 @@ impl Rig {
         meanwhile(&self.disk);
         Self { engine: open(&self.disk, &self.store), ..self }
     }
-}
-
-pub(super) fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 pub(super) fn under(of: CollectionHandle, rule: &str) -> CollectionHandle {

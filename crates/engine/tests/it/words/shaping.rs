@@ -1,5 +1,6 @@
 //! Formulas and diversity, and random trees with them and with recommendations.
 
+use crate::fixture::filter;
 use rand::prelude::*;
 use vicinal_engine::{
     Example, Recommend, RecommendMethod, RowFilter, Stage, StageKind, TreeExplain, TreeSearch,
@@ -10,7 +11,7 @@ use vicinal_types::{Cancel, Clock as _, Effort, ErrorKind, Ids, RowId, SystemClo
 use super::corpus::{self, Docs};
 use super::oracle::passes;
 use super::ranking::{check_search, some_filter, some_search};
-use super::rig::{NAMES, Rig, best, by_parts, filter, found, hits, search, text, under};
+use super::rig::{NAMES, Rig, best, by_parts, found, hits, search, text, under};
 use super::shaped::{FORMULAS, NAMED};
 
 pub(super) fn near(vector: [f32; 2]) -> Stage {

@@ -1,6 +1,7 @@
 //! Tests conditional upserts and updates against a model. The live rows at apply time decide, also
 //! after crashes.
 
+use super::updates::reopen;
 use crate::blocking::Blocking as _;
 use crate::fixture::{
     NAME, contents, delete, engine, flush, insert, open, range, rows, spec, upsert,
@@ -12,7 +13,6 @@ use vicinal_engine::{
     Engine, Missing, RowFilter, Selection, Update, UpsertCondition, Write, WriteOutcome,
 };
 use vicinal_filter::{Expression, Parameters, Value};
-use vicinal_storage::SimDisk;
 use vicinal_types::{Cancel, ErrorKind, Ids, Metric, RequestId, Result};
 
 /// The form of each row.
@@ -47,7 +47,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..40)
 }
 
-fn filter(text: &str, value: i64) -> RowFilter {
+pub(super) fn filter(text: &str, value: i64) -> RowFilter {
     let parameters = Parameters::from([("value".to_owned(), Value::Int(value))]);
     RowFilter { expression: Expression::parse(text).expect("a filter"), parameters }
 }
@@ -81,14 +81,6 @@ fn update_if(engine: &Engine, ids: &[i64], form: i64, filter: RowFilter) -> Resu
 
 fn inserting(filter: RowFilter) -> UpsertCondition {
     UpsertCondition { filter: Some(filter), missing: Missing::Insert }
-}
-
-fn reopen(engine: Engine, disk: &SimDisk) -> Engine {
-    disk.crash();
-    engine.close();
-    drop(engine);
-    disk.restart();
-    open(disk).expect("a restart")
 }
 
 fn upsert_model(
@@ -149,16 +141,16 @@ fn run(steps: Vec<Step>) {
             Step::Compact => {
                 engine.compact("", NAME, &Cancel::never()).expect("a compaction");
             }
-            Step::Crash => engine = reopen(engine, &disk),
+            Step::Crash => engine = reopen(engine, &disk, true),
         }
         let expected: Vec<_> = model.iter().map(|(id, form)| (*id, *form)).collect();
         assert_eq!(contents(&engine), expected, "after step {form}");
     }
     let expected: Vec<_> = model.into_iter().collect();
-    let engine = reopen(engine, &disk);
+    let engine = reopen(engine, &disk, true);
     assert_eq!(contents(&engine), expected, "applied again from the log");
     flush(&engine);
-    let engine = reopen(engine, &disk);
+    let engine = reopen(engine, &disk, true);
     assert_eq!(contents(&engine), expected, "read from files");
     engine.close();
 }
@@ -231,7 +223,7 @@ fn a_retry_gets_the_first_outcome_whatever_the_row_is_by_then() {
     upsert(&engine, &[1, 2], 0).expect("an upsert that makes them pass again");
     assert_eq!(write(&engine).expect("a retry"), first);
     flush(&engine);
-    let engine = reopen(engine, &disk);
+    let engine = reopen(engine, &disk, true);
     assert_eq!(write(&engine).expect("a retry"), first);
     assert_eq!(contents(&engine), [(0, 0), (1, 0), (2, 0), (3, 0)]);
     engine.close();
@@ -257,7 +249,7 @@ fn a_column_dropped_since_is_still_read_when_conditions_are_applied_again() {
         };
         let before = words(&engine);
         assert!(before > 0);
-        let engine = reopen(engine, &disk);
+        let engine = reopen(engine, &disk, true);
         assert_eq!(words(&engine), before, "{is_sealed_before}");
         assert_eq!(engine.count("", NAME).expect("a count"), 100);
         engine.close();

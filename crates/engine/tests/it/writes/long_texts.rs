@@ -2,7 +2,7 @@
 
 use crate::blocking::Blocking as _;
 use crate::catalogue::documents::document;
-use crate::fixture::{NAME, engine, flush, insert, open, range, rows, spec};
+use crate::fixture::{NAME, engine, flush, insert, open, range, refused, rows, spec};
 use crate::segments::snapshot::{named, restore, take};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{ArrayRef, StringArray};
@@ -24,12 +24,6 @@ fn upsert(engine: &Engine, id: i64, bytes: usize) -> Result<WriteOutcome> {
     let mut batch = rows(&[id], 0);
     batch.scalars[0].1 = word(bytes);
     engine.write_blocking("", NAME, Write::Upsert(batch), None)
-}
-
-#[track_caller]
-fn refused<T>(outcome: Result<T>, expected: &str) {
-    let error = outcome.map(drop).expect_err(expected).to_string();
-    assert!(error.contains(expected), "{error}");
 }
 
 #[test]

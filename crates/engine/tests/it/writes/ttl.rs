@@ -1,6 +1,7 @@
 //! Reads and writes never find an expired row, even after crashes or changed declarations. Tested
 //! against a model, with a manual clock that also jumps.
 
+use super::conditions::filter;
 use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, flush, nearest, options, range, rows, spec};
 use crate::segments::power::fail_power;
@@ -14,7 +15,7 @@ use vicinal_engine::{
     Aggregate, ApplyMode, Engine, EngineOptions, EngineThread, GroupOrder, Missing, RowFilter,
     Selection, Update, UpsertCondition, Write, WriteOutcome,
 };
-use vicinal_filter::{Expression, Parameters, Value};
+use vicinal_filter::{Expression, Parameters};
 use vicinal_storage::SimDisk;
 use vicinal_types::{
     Cancel, Clock, CollectionSpec, Column, ColumnId, ErrorKind, Ids, Metric, RequestId, Result,
@@ -118,11 +119,6 @@ fn until(ids: &[i64], form: i64, until: Option<i64>) -> RowBatch {
     let batch = rows(ids, form);
     let scalars = batch.scalars.into_iter().chain([(UNTIL, times)]).collect();
     RowBatch { scalars, ..batch }
-}
-
-fn filter(text: &str, value: i64) -> RowFilter {
-    let parameters = Parameters::from([("value".to_owned(), Value::Int(value))]);
-    RowFilter { expression: Expression::parse(text).expect("a filter"), parameters }
 }
 
 /// The expected contents of a collection.

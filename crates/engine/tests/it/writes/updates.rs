@@ -151,7 +151,7 @@ fn contents(engine: &Engine, model: &Model, shared: &BTreeMap<(i64, i64), ()>) -
     found
 }
 
-fn reopen(engine: Engine, disk: &SimDisk, crashes: bool) -> Engine {
+pub(super) fn reopen(engine: Engine, disk: &SimDisk, crashes: bool) -> Engine {
     if crashes {
         disk.crash();
     }

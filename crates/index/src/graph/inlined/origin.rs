@@ -63,14 +63,5 @@ pub(super) fn rotated_dim(kind: VectorType) -> usize {
 
 /// The mean of a sample of the rows.
 pub(super) fn mean(vectors: &Vectors) -> Vec<f32> {
-    let kind = vectors.vector_type();
-    let (mut sums, mut values) = (vec![0.0_f64; kind.dim()], vec![0.0; kind.dim()]);
-    let mut count = 0.0;
-    for row in floats::sample(vectors, MEAN_ROWS) {
-        floats::decode(kind.element(), vectors.row(row), &mut values);
-        sums.iter_mut().zip(&values).for_each(|(sum, value)| *sum += f64::from(*value));
-        count += 1.0;
-    }
-    #[expect(clippy::cast_possible_truncation, reason = "a mean of floats is one")]
-    sums.into_iter().map(|sum| (sum / f64::max(count, 1.0)) as f32).collect()
+    floats::mean(vectors, MEAN_ROWS)
 }

@@ -9,8 +9,10 @@ use crate::rig::{Client, Rig, pairs};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::f32::consts::PI;
+use vicinal_api::v1::{self, column_values::Values};
 use vicinal_milvus::proto::milvus::{HybridSearchRequest, SearchRequest, SearchResults};
 use vicinal_milvus::proto::schema::{FunctionSchema, FunctionScore, FunctionType};
+use vicinal_types::{Ids, ScalarType};
 
 const DEPTH: (&str, &str) = ("topk", "20");
 
@@ -163,4 +165,59 @@ async fn each_query_and_each_group_is_ranked_by_itself() {
     ];
     let searches = QUERIES.map(|query| search("vector", vec![dense(&query)], &[]));
     check(&client, hybrid(searches.into(), &params), &groups[2..5].concat()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_hits_get_their_columns_each_from_its_tenant() {
+    // The texts of all 40 candidates would not fit into a message.
+    let rig = Rig::start_with(|config| config.limits.message_bytes = 1 << 20).await;
+    let text = |id: i64, org: i64| format!("{id} of {org} {}", "x".repeat(50_000));
+    let column = |name: &str, kind| v1::ScalarColumn::new(name.into(), kind);
+    let spec = v1::CollectionSpec {
+        name: NAME.into(),
+        vectors: vec![v1::VectorColumn {
+            name: "vector".into(),
+            dimension: 1,
+            metric: v1::Metric::L2.into(),
+            ..Default::default()
+        }],
+        columns: vec![column("org", ScalarType::Int64), column("text", ScalarType::String)],
+        scaling: Some(v1::Scaling { shard_key: "org".into(), ..Default::default() }),
+        ..Default::default()
+    };
+    let request = v1::CreateCollectionRequest { spec: Some(spec), ..Default::default() };
+    v1::collections_client::CollectionsClient::new(rig.native())
+        .create_collection(request)
+        .await
+        .unwrap();
+    for (id, org) in (0..10u8).flat_map(|id| [(id, 2), (id, 1)]) {
+        let data = Some(v1::vectors::Data::Floats(v1::FloatValues {
+            values: vec![f32::from(2 * id + 2 - org)],
+        }));
+        let columns = [
+            ("vector", Values::Vectors(v1::Vectors { data, element: 0 })),
+            ("org", Values::Ints(v1::IntValues { values: vec![org.into()] })),
+            (
+                "text",
+                Values::Strings(v1::StringValues { values: vec![text(id.into(), org.into())] }),
+            ),
+        ];
+        let columns = columns.map(|(name, values)| v1::ColumnValues {
+            name: name.into(),
+            values: Some(values),
+            nulls: Vec::new(),
+        });
+        let rows = Some(v1::RowBatch {
+            ids: Some(Ids::Int(vec![id.into()]).into()),
+            columns: columns.into(),
+        });
+        let request = v1::InsertRequest { collection: NAME.into(), rows, ..Default::default() };
+        v1::rows_client::RowsClient::new(rig.native()).insert(request).await.unwrap();
+    }
+    let searches = vec![search("vector", vec![dense(&[0.0])], &[DEPTH]); 2];
+    let request =
+        HybridSearchRequest { output_fields: table::names(&["text"]), ..hybrid(searches, &[]) };
+    let found = table::results(&rig.milvus(), "HybridSearch", request).await;
+    let wanted = (2..14).map(|rank| json!({ "text": text(rank / 2, 2 - rank % 2) }));
+    assert!(table::values(&found.fields_data).into_iter().eq(wanted));
 }

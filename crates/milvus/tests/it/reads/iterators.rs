@@ -19,7 +19,8 @@ pub(crate) enum Generation {
 /// All pages. The clients take turns.
 pub(crate) async fn pages(
     clients: &[Client],
-    (field, query): (&str, &Bytes),
+    field: &str,
+    query: &Bytes,
     params: &[(&str, &str)],
     generation: Generation,
 ) -> Vec<Hits> {
@@ -75,13 +76,13 @@ async fn iterators_give_every_hit_once() {
         for batch in [2, 7, 500] {
             let size = batch.to_string();
             let params = [params, &[("search_iter_batch_size", &size)]].concat();
-            let new = pages(&clients, (field, &query), &params, Generation::New).await;
+            let new = pages(&clients, field, &query, &params, Generation::New).await;
             assert_close(&new.concat(), &wanted);
             assert!(
                 new.iter().map(Vec::len).eq(wanted.chunks(batch).map(<[_]>::len)),
                 "{field} {batch}"
             );
-            let old = pages(&clients, (field, &query), &params, Generation::Old).await;
+            let old = pages(&clients, field, &query, &params, Generation::Old).await;
             assert_close(&old.concat(), &wanted);
             // Only equal scores make a page longer than its batch.
             let mut beyond = old.iter().filter_map(|page| page.get(batch - 1..));

@@ -130,12 +130,13 @@ async fn analyzers_give_the_words_of_their_indexes() {
         hash: 2_167_159_165,
     };
     assert_eq!((&results[0].tokens[1], results[1].tokens.len()), (&dog, 0));
-    let of = |field: &str| RunAnalyzerRequest {
+    let analysed = |field: &str| RunAnalyzerRequest {
         collection_name: NAME.into(),
         field_name: field.into(),
         ..request.clone()
     };
-    let results = client.ok::<_, RunAnalyzerResponse>("RunAnalyzer", of("text")).await.results;
+    let results =
+        client.ok::<_, RunAnalyzerResponse>("RunAnalyzer", analysed("text")).await.results;
     assert_eq!(Vec::from_iter(results[0].tokens.iter().map(|token| &token.token)), ["two", "dogs"]);
-    client.fails("RunAnalyzer", of("word"), 1100, "analyzer not exist").await;
+    client.fails("RunAnalyzer", analysed("word"), 1100, "analyzer not exist").await;
 }

@@ -57,7 +57,8 @@ async fn every_node_answers_for_shards_that_it_lacks() {
     for generation in [Generation::Old, Generation::New] {
         let pages = pages(
             &clients,
-            ("vector", &dense(&QUERIES[0])),
+            "vector",
+            &dense(&QUERIES[0]),
             &[("search_iter_batch_size", "25")],
             generation,
         )
@@ -99,7 +100,8 @@ async fn a_row_rule_holds_for_every_read() {
         .await;
     let pages = pages(
         &[client],
-        ("vector", &dense(&QUERIES[0])),
+        "vector",
+        &dense(&QUERIES[0]),
         &[("search_iter_batch_size", "30")],
         Generation::Old,
     )

@@ -207,7 +207,7 @@ fn column(field: &FieldSchema, rows: &[Value]) -> FieldData {
         "Int64" => scalars(Data::LongData(LongArray { data: all(&values) })),
         "Float" => scalars(Data::FloatData(FloatArray { data: all(&values) })),
         "JSON" => scalars(Data::JsonData(JsonArray {
-            data: values.iter().map(|of| of.to_string().into()).collect(),
+            data: values.iter().map(|value| value.to_string().into()).collect(),
         })),
         "Array" => {
             let data = all(&values)
@@ -267,14 +267,14 @@ pub(crate) fn values(fields: &[FieldData]) -> Vec<Value> {
 
 fn scalar_values(scalars: &ScalarField) -> Vec<Value> {
     let all = match scalars.data.as_ref().unwrap() {
-        Data::BoolData(of) => json!(of.data),
-        Data::IntData(of) => json!(of.data),
-        Data::LongData(of) => json!(of.data),
-        Data::FloatData(of) => json!(of.data),
-        Data::StringData(of) => json!(of.data),
-        Data::ArrayData(of) => of.data.iter().map(scalar_values).collect(),
-        Data::JsonData(of) => {
-            of.data.iter().map(|text| serde_json::from_slice::<Value>(text).unwrap()).collect()
+        Data::BoolData(list) => json!(list.data),
+        Data::IntData(list) => json!(list.data),
+        Data::LongData(list) => json!(list.data),
+        Data::FloatData(list) => json!(list.data),
+        Data::StringData(list) => json!(list.data),
+        Data::ArrayData(list) => list.data.iter().map(scalar_values).collect(),
+        Data::JsonData(list) => {
+            list.data.iter().map(|text| serde_json::from_slice::<Value>(text).unwrap()).collect()
         }
         other @ (Data::DoubleData(_) | Data::BytesData(_) | Data::TimestamptzData(_)) => {
             panic!("{other:?}")
@@ -284,18 +284,18 @@ fn scalar_values(scalars: &ScalarField) -> Vec<Value> {
 }
 
 fn vector_values(vectors: &VectorField) -> Vec<Value> {
-    if let Some(vector_field::Data::FloatVector(of)) = &vectors.data {
-        return of
+    if let Some(vector_field::Data::FloatVector(list)) = &vectors.data {
+        return list
             .data
             .chunks(usize::try_from(vectors.dim).unwrap())
             .map(|vector| json!(vector))
             .collect();
     }
-    let Some(vector_field::Data::SparseFloatVector(of)) = &vectors.data else {
+    let Some(vector_field::Data::SparseFloatVector(list)) = &vectors.data else {
         panic!("{vectors:?}")
     };
     let pair = |pair: &[[u8; 4]]| json!((u32::from_le_bytes(pair[0]), f32::from_le_bytes(pair[1])));
-    of.contents.iter().map(|row| row.as_chunks().0.chunks(2).map(pair).collect()).collect()
+    list.contents.iter().map(|row| row.as_chunks().0.chunks(2).map(pair).collect()).collect()
 }
 
 pub(crate) fn names(all: &[&str]) -> Vec<String> {

@@ -1,15 +1,12 @@
 //! Formulas, diversity and examples, through the API and on any node.
 
 use super::TestCluster;
-use crate::serving::{TestServer, ids, ints, nearest, packed, refused};
-use crate::tenants::{fill, filter, key};
+use super::words::stage;
+use crate::serving::{TestServer, filter, ids, ints, nearest, packed, refused};
+use crate::tenants::{fill, key};
 use tonic::Code;
 use vicinal_api::v1;
 use vicinal_api::v1::query::Kind;
-
-fn stage(kind: Kind, inputs: Vec<v1::Query>) -> v1::Query {
-    v1::Query { kind: Some(kind), inputs, ..Default::default() }
-}
 
 /// Among the rows of tenant 9. The examples are rows of tenant 11, whose vectors are their ids.
 fn request(top: v1::Query) -> v1::SearchRequest {

@@ -1,8 +1,8 @@
 //! Tenants answer alike on any node.
 
 use super::TestCluster;
-use crate::serving::{TestServer, nearest, packed};
-use crate::tenants::{change, fill, filter, listed, scrolled, searched};
+use crate::serving::{TestServer, filter, nearest, packed};
+use crate::tenants::{change, fill, listed, scrolled, searched};
 use vicinal_api::v1;
 use vicinal_api::v1::query::Kind;
 

@@ -16,7 +16,7 @@ fn sparse(rows: impl Iterator<Item = u16>) -> v1::Vectors {
     v1::Vectors { data: Some(Data::Sparse(all)), element: 0 }
 }
 
-fn stage(kind: Kind, inputs: Vec<v1::Query>) -> v1::Query {
+pub(super) fn stage(kind: Kind, inputs: Vec<v1::Query>) -> v1::Query {
     v1::Query { kind: Some(kind), inputs, ..Default::default() }
 }
 

@@ -71,7 +71,7 @@ async fn faults_are_told_with_their_place() {
     let vectors = json!({ "vectors": [{ "name": "v", "dimension": 2, "metric": "l2", "index": { "m": "x" } }] });
     web.send("PUT /v1/collections/new", vectors.to_string())
         .await
-        .fails(400, "vectors[0]: index: m");
+        .fails(400, "vectors[0].index: m");
     web.ask("docs/search", json!({ "id": 5 })).await.fails(404, "no row with the id 5");
     web.ask("doc/count", json!({})).await.fails(404, "doc");
     web.ask("docs/serach", json!({})).await.fails(404, "did you mean `search`");

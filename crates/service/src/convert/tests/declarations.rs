@@ -1,7 +1,6 @@
 //! Declared collections and the options of requests.
 
 use super::*;
-use crate::convert::indexes::{index_in, index_out};
 use crate::convert::{
     Defaults, consistency_in, keep_left_out, request_id_in, spec_in, spec_out, tiering_of,
 };
@@ -147,11 +146,14 @@ fn index_parameters_come_back_as_they_were_sent() {
         memory_budget: 5,
         dimensions: Some(3),
     };
-    let index = index_in(sent, IndexSpec::default()).expect("names that are known");
-    assert_eq!(index_out(index), sent);
+    let index = v1::IndexSpec::read(sent, IndexSpec::default()).expect("names that are known");
+    assert_eq!(v1::IndexSpec::from(index), sent);
     for kind in 1..=8 {
-        let sent = v1::IndexSpec { kind, ..index_out(IndexSpec::default()) };
-        assert_eq!(index_out(index_in(sent, index).expect("a kind")).kind, kind);
+        let sent = v1::IndexSpec { kind, ..v1::IndexSpec::from(IndexSpec::default()) };
+        assert_eq!(
+            v1::IndexSpec::from(v1::IndexSpec::read(sent, index).expect("a kind")).kind,
+            kind
+        );
     }
 }
 

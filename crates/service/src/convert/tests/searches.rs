@@ -1,7 +1,7 @@
 //! Searches and answers.
 
 use super::*;
-use crate::convert::{batch_in, batch_out, search_in, single_out};
+use crate::convert::{Asked, Inquiry, found_out};
 use std::time::Duration;
 use vicinal_api::v1::search_params::EffortKind;
 use vicinal_engine::{
@@ -20,6 +20,18 @@ fn search_batch(vectors: v1::Vectors, k: u32) -> v1::SearchBatchRequest {
     let vector_column = "v".to_owned();
     v1::SearchBatchRequest { vector_column, vectors: Some(vectors), k, ..Default::default() }
 }
+
+fn search_in(collection: &Collection, request: v1::SearchRequest) -> vicinal_types::Result<Asked> {
+    crate::convert::search_in(collection, Inquiry::of_search(request))
+}
+
+fn batch_in(
+    collection: &Collection,
+    request: v1::SearchBatchRequest,
+) -> vicinal_types::Result<Asked> {
+    crate::convert::search_in(collection, Inquiry::of_batch(request))
+}
+
 /// Asserts that a search is refused with `expected`.
 fn check(request: v1::SearchRequest, expected: &str) {
     refused(search_in(&collection(IdType::Int64), request), expected);
@@ -70,7 +82,7 @@ fn efforts_have_bounds_and_a_default() {
     check(request(EffortKind::MinRecall(1.5)), "min_recall 1.5");
     check(request(EffortKind::MinRecall(f32::NAN)), "min_recall NaN");
     let docs = collection(IdType::Int64);
-    let effort = |kind| search_in(&docs, request(kind)).expect("right").search.effort;
+    let effort = |kind| search_in(&docs, request(kind)).expect("right").common().effort;
     assert_eq!(effort(EffortKind::Exact(true)), Effort::Exact);
     assert_eq!(effort(EffortKind::Exact(false)), Effort::DEFAULT);
 }
@@ -79,7 +91,7 @@ fn efforts_have_bounds_and_a_default() {
 fn who_names_no_effort_gets_the_recall_that_the_column_declares() {
     let mut docs = collection(IdType::Int64);
     let effort =
-        |docs: &Collection| search_in(docs, search(one(), 1)).expect("right").search.effort;
+        |docs: &Collection| search_in(docs, search(one(), 1)).expect("right").common().effort;
     assert_eq!(effort(&docs), Effort::DEFAULT);
     let index =
         IndexSpec { min_recall: RecallTarget::new(0.8).expect("a recall"), ..Default::default() };
@@ -100,11 +112,11 @@ fn a_search_arrives_whole() {
         ..search(floats(vec![0.5; DIM]), 7)
     };
     let asked = search_in(&docs, request).expect("a right search");
-    assert!(asked.allow_cached);
-    assert_eq!(asked.search.vector_column, "v");
-    assert_eq!(asked.search.queries, VectorInput::Floats(vec![0.5; DIM]));
-    assert_eq!((asked.search.k, asked.search.effort), (7, Effort::Candidates(64)));
-    assert_eq!(asked.search.columns, ["*"]);
+    assert!(asked.is_reusable());
+    assert_eq!(asked.common().vector_column, "v");
+    assert_eq!(asked.common().queries, VectorInput::Floats(vec![0.5; DIM]));
+    assert_eq!((asked.common().k, asked.common().effort), (7, Effort::Candidates(64)));
+    assert_eq!(asked.common().columns, ["*"]);
 }
 
 #[test]
@@ -116,8 +128,8 @@ fn partial_answers_are_only_for_those_who_ask_and_never_cached() {
     };
     let asked =
         |partial_ok| search_in(&collection(IdType::Int64), request(partial_ok)).expect("right");
-    assert!(asked(true).search.partial_ok && !asked(true).allow_cached);
-    assert!(!asked(false).search.partial_ok && asked(false).allow_cached);
+    assert!(asked(true).common().partial_ok && !asked(true).is_reusable());
+    assert!(!asked(false).common().partial_ok && asked(false).is_reusable());
 }
 
 #[test]
@@ -129,8 +141,8 @@ fn pages_carry_their_cursors_and_are_never_cached() {
     };
     for cursor in [Some(Vec::new()), Some(vec![3, 1]), None] {
         let asked = search_in(&collection(IdType::Int64), request(cursor.clone())).expect("right");
-        assert_eq!(asked.allow_cached, cursor.is_none());
-        assert_eq!(asked.search.cursor, cursor);
+        assert_eq!(asked.is_reusable(), cursor.is_none());
+        assert_eq!(asked.common().cursor, cursor);
     }
 }
 
@@ -166,8 +178,8 @@ fn an_answer_leaves_whole() {
         missing: vec!["segment 3".to_owned()],
         memory: AnswerMemory::default(),
     };
-    let batch = batch_out(&collection(IdType::Int64), answer, Duration::from_micros(12));
-    let message = single_out(batch.expect("a batch"), vec![3, 1]).expect("one answer");
+    let found = found_out(&collection(IdType::Int64), answer, Duration::from_micros(12));
+    let message = found.expect("hits").into_search().expect("one answer");
     assert_eq!((message.nearer(), &message.next[..]), (v1::Nearer::Lower, &[3, 1][..]));
     assert_eq!(message.missing_rows, ["segment 3"]);
     let hits = message.hits.expect("hits");

@@ -72,13 +72,16 @@ impl Review<'_> {
             }
         }
         let registry = self.registry;
-        let users = registry.users().map(|of| Holder {
+        let users = registry.users().map(|user| Holder {
             kind: "user",
-            name: &of.name,
-            profile: &of.profile,
+            name: &user.name,
+            profile: &user.profile,
         });
-        let keys =
-            registry.keys().map(|of| Holder { kind: "key", name: &of.name, profile: &of.profile });
+        let keys = registry.keys().map(|key| Holder {
+            kind: "key",
+            name: &key.name,
+            profile: &key.profile,
+        });
         // Thousands of tenants have claims of the same types, and one that fits speaks for all.
         let mut sound = HashSet::new();
         for holder in users.chain(keys).filter(|holder| holder.profile.roles.contains(role)) {
@@ -152,11 +155,11 @@ impl Review<'_> {
         let names: Vec<_> = match scope {
             Scope::Everything => {
                 let all = self.engine.stats().collections.into_iter();
-                all.map(|of| (of.database, of.collection)).collect()
+                all.map(|stats| (stats.database, stats.collection)).collect()
             }
             Scope::Database(database) => {
                 let all = self.engine.list_collections(database)?.into_iter();
-                all.map(|of| (database.clone(), of.name)).collect()
+                all.map(|summary| (database.clone(), summary.name)).collect()
             }
             Scope::Collection(database, name) => vec![(database.clone(), name.clone())],
         };

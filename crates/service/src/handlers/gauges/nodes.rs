@@ -25,11 +25,16 @@ pub(super) fn cluster(scrape: &mut Scrape, status: &ClusterStatus) {
     scrape.count("vicinal_shards_without_leader", &[], shards(|shard| shard.leader.is_none()));
     scrape.count("vicinal_shards_without_majority", &[], shards(|shard| !shard.has_majority));
     scrape.count("vicinal_shards_short_of_copies", &[], status.shortages.len() as u64);
-    for of in &status.shards {
-        let Some(own) = of.replicas.iter().find(|of| of.node == status.node) else { continue };
-        let labels: [(_, &dyn Display); 3] =
-            [("database", &of.database), ("collection", &of.collection), ("shard", &of.shard.0)];
-        scrape.count("vicinal_replica_leads", &labels, (of.leader == Some(status.node)).into());
+    for shard in &status.shards {
+        let Some(own) = shard.replicas.iter().find(|replica| replica.node == status.node) else {
+            continue;
+        };
+        let labels: [(_, &dyn Display); 3] = [
+            ("database", &shard.database),
+            ("collection", &shard.collection),
+            ("shard", &shard.shard.0),
+        ];
+        scrape.count("vicinal_replica_leads", &labels, (shard.leader == Some(status.node)).into());
         scrape.count("vicinal_replica_lag_entries", &labels, own.lag);
     }
 }
@@ -38,11 +43,11 @@ pub(super) fn connections(scrape: &mut Scrape, peers: &Peers) {
     for (node, is_connected) in peers.connected() {
         scrape.count("vicinal_peer_connected", &[("peer", &node.0)], is_connected.into());
     }
-    for of in peers.lanes() {
-        let labels: [(_, &dyn Display); 2] = [("peer", &of.node.0), ("lane", &of.lane)];
-        scrape.count("vicinal_lane_waiting_bytes", &labels, of.waiting_bytes);
-        scrape.count("vicinal_lane_sent_bytes_total", &labels, of.sent_bytes);
-        scrape.count("vicinal_lane_refused_total", &labels, of.refused);
+    for lane in peers.lanes() {
+        let labels: [(_, &dyn Display); 2] = [("peer", &lane.node.0), ("lane", &lane.lane)];
+        scrape.count("vicinal_lane_waiting_bytes", &labels, lane.waiting_bytes);
+        scrape.count("vicinal_lane_sent_bytes_total", &labels, lane.sent_bytes);
+        scrape.count("vicinal_lane_refused_total", &labels, lane.refused);
     }
     if let Some(left) = peers.certificate_left() {
         scrape.count("vicinal_peer_certificate_left_seconds", &[], left.as_secs());

@@ -1,6 +1,6 @@
 //! `Rows.Embed`: gives stored rows the vectors that they lack, a page at a time.
 
-use super::{is_blank, is_null};
+use super::{Asking, is_blank, is_null, model_of};
 use crate::convert;
 use crate::handlers::{Service, for_each, write_error};
 use crate::route::Name;
@@ -45,13 +45,12 @@ impl Service {
         let collection = self.router.find_written(call, &cancel, name).await?;
         let (column, embed) = column_to_fill(&collection.spec.schema, &request.column)?;
         let ColumnType::Vector(kind) = column.kind else { unreachable!("schemas check it") };
-        let page = self.page(call, &collection, (column, embed), &request).await?;
+        let page = self.page(call, &collection, column, &request).await?;
         let _room = self.models.reserve(page.texts.len() * kind.dim())?;
         let texts = Vec::from_iter(page.texts.iter().map(|(_, text)| text.as_str()));
         let refusals = if request.skip_refused { Refusals::Skip } else { Refusals::Stop };
-        let (made, receipt) = self
-            .embed_texts((call, &cancel), &collection, (column, embed), (&texts, refusals))
-            .await?;
+        let asking = Asking { call, cancel: &cancel, collection: &collection };
+        let (made, receipt) = self.embed_texts(asking, column, &texts, refusals).await?;
         if let (Some((at, reason)), Refusals::Stop) = (made.refused.first(), refusals) {
             return Err(page.refusal(*at, reason));
         }
@@ -90,9 +89,10 @@ impl Service {
         &self,
         call: &Call,
         collection: &CollectionHandle,
-        (column, embed): (&Column, &Embedding),
+        column: &Column,
         request: &v1::EmbedRequest,
     ) -> Result<Page> {
+        let embed = model_of(column);
         let (limit, max) = (request.limit, limits::FETCH_ROWS_MAX);
         if limit as usize > max {
             return Err(Error::invalid(format!("limit {limit} is not between 1 and {max}")));
@@ -170,9 +170,9 @@ impl Page {
     fn refusal(&self, at: usize, reason: &str) -> Error {
         let (row, text) = &self.texts[at];
         let (id, bytes) = (self.ids.get(*row as usize), text.len());
-        let of = self.key(*row).map_or_else(String::new, |key| format!(" of tenant {key}"));
+        let tenant = self.key(*row).map_or_else(String::new, |key| format!(" of tenant {key}"));
         Error::invalid(format!(
-            "the {bytes} bytes of row {id}{of} were refused, and skip_refused (`--skip-refused`) would pass them over: {reason}"
+            "the {bytes} bytes of row {id}{tenant} were refused, and skip_refused (`--skip-refused`) would pass them over: {reason}"
         ))
     }
 

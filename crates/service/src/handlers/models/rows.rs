@@ -1,14 +1,13 @@
 //! Gives the rows of a write the vectors that they lack.
 
 use super::stored::{Names, widened};
-use super::{is_blank, object_of};
+use super::{Asking, is_blank, object_of};
 use crate::handlers::Service;
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};
 use std::sync::Arc;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Selection, Write};
-use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_models::{Receipt, Refusals, Room};
 use vicinal_types::{
     Bitmap, Column, ColumnId, ColumnType, Embedding, Error, Result, ScalarValue, VectorInput,
@@ -62,11 +61,11 @@ impl Service {
     /// is stored already keeps its vector.
     pub(in crate::handlers) async fn embed_rows(
         &self,
-        (call, cancel): (&Call, &CancelOnDrop),
-        (collection, key): (&CollectionHandle, Option<&v1::Value>),
+        asking: Asking<'_>,
+        key: Option<&v1::Value>,
         write: &mut Write,
     ) -> Result<Made> {
-        let mut made = Made::default();
+        let (mut made, collection) = (Made::default(), asking.collection);
         let gaps = self.find_gaps(collection, write, &mut made)?;
         if gaps.is_empty() {
             return Ok(made);
@@ -78,9 +77,8 @@ impl Service {
         let mut columns = Columns::of(write).expect("it had columns before");
         let (mut versions, mut is_left_out) = (vec![Version::NO_ROW; columns.row_count], false);
         for mut gap in gaps {
-            let (of, elements) = ((gap.column, gap.embed), columns.floats(gap.column.id));
-            let stored =
-                self.stored_rows((call, cancel), collection, of, (&names, &gap.embedded)).await;
+            let elements = columns.floats(gap.column.id);
+            let stored = self.stored_rows(asking, gap.column, &names, &gap.embedded).await;
             for row in std::mem::take(&mut gap.embedded) {
                 match stored.get(&row).map(|stored| stored.vector_of(gap.text(row), gap.dim)) {
                     Some(Some(vector)) => {
@@ -97,7 +95,7 @@ impl Service {
                 continue;
             }
             let (embedded, receipt) =
-                self.embed_texts((call, cancel), collection, of, (&texts, Refusals::Stop)).await?;
+                self.embed_texts(asking, gap.column, &texts, Refusals::Stop).await?;
             if let Some((at, reason)) = embedded.refused.first() {
                 let (row, from, bytes) = (gap.embedded[*at], &gap.embed.from, texts[*at].len());
                 return Err(Error::invalid(format!(
@@ -124,7 +122,7 @@ impl Service {
         let Some(mut columns) = Columns::of(write) else { return Ok(gaps) };
         for (column, embed) in collection.spec.schema.embeddings() {
             let source = collection.spec.schema.column(&embed.from).expect("schemas check it");
-            let Some(gap) = columns.gap((column, embed), source)? else { continue };
+            let Some(gap) = columns.gap(column, source)? else { continue };
             let is_given = columns.vectors.iter().any(|(id, _)| *id == column.id);
             let count = if is_given { gap.embedded.len() } else { columns.row_count };
             made.rooms.push(self.models.reserve(count * gap.dim)?);
@@ -163,13 +161,12 @@ impl<'a> Columns<'a> {
     }
 
     /// Finds the rows to embed. None if the write can stay as it is.
-    fn gap<'c>(
-        &self,
-        (column, embed): (&'c Column, &'c Embedding),
-        source: &'c Column,
-    ) -> Result<Option<Gap<'c>>> {
-        let ColumnType::Vector(kind) = column.kind else { return Ok(None) };
-        let texts = self.scalars.iter().find(|(id, _)| *id == source.id).map(|of| of.1.clone());
+    fn gap<'c>(&self, column: &'c Column, source: &'c Column) -> Result<Option<Gap<'c>>> {
+        let (ColumnType::Vector(kind), Some(embed)) = (column.kind, &column.embed) else {
+            return Ok(None);
+        };
+        let texts =
+            self.scalars.iter().find(|(id, _)| *id == source.id).map(|texts| texts.1.clone());
         let is_given = self.vectors.iter().any(|(id, _)| *id == column.id);
         let lacking = match self.nulls.iter().find(|(id, _)| *id == column.id) {
             _ if self.is_update && texts.is_none() => return Ok(None),
@@ -198,7 +195,7 @@ impl<'a> Columns<'a> {
     /// Makes the column floats, with a valid vector in the place of each that is to come.
     fn make_room(&mut self, gap: &Gap<'_>) {
         let id = gap.column.id;
-        let given = self.vectors.iter().position(|(of, _)| *of == id);
+        let given = self.vectors.iter().position(|(given, _)| *given == id);
         let mut elements = match given.map(|at| self.vectors.remove(at).1) {
             Some(VectorInput::Floats(elements)) => elements,
             Some(VectorInput::Packed { element, bytes }) => widened(element, &bytes),
@@ -208,7 +205,7 @@ impl<'a> Columns<'a> {
             elements[*row as usize * gap.dim..][..gap.dim].fill(1.0);
         }
         self.vectors.push((id, VectorInput::Floats(elements)));
-        self.nulls.retain(|(of, _)| *of != id);
+        self.nulls.retain(|(given, _)| *given != id);
         self.nulls.extend((gap.blank.count() > 0).then(|| (id, gap.blank.clone())));
     }
 

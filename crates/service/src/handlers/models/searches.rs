@@ -1,15 +1,14 @@
 //! Puts vectors in the place of the texts of a search. Other nodes get only the vectors.
 
 use super::partial::without_texts;
-use super::{circle_of, is_blank, object_of, waited};
+use super::{Asking, circle_of, is_blank, object_of, waited};
+use crate::convert::{self, Found, Inquiry};
 use crate::handlers::Service;
-use crate::local::Boxed;
-use crate::route::Name;
 use std::collections::BTreeMap;
 use vicinal_api::v1;
 use vicinal_api::v1::query::Kind;
 use vicinal_engine::CollectionHandle;
-use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_gate::Call;
 use vicinal_models::{Job, Room, Vector};
 use vicinal_types::{ColumnType, Embedding, Error, ErrorKind, Result, limits};
 use xxhash_rust::xxh3::xxh3_64;
@@ -17,25 +16,9 @@ use xxhash_rust::xxh3::xxh3_64;
 /// How often a search begins anew because its name has got another model meanwhile.
 const BEGINNINGS_MAX: usize = 3;
 
-/// An RPC that searches, with the request `Q` and the answer `A`.
-struct Way<Q, A> {
-    parts: fn(&mut Q) -> Parts<'_>,
-    by_vectors: for<'a> fn(&'a Service, &'a Call, Q) -> Boxed<'a, Result<A>>,
-}
-
-/// The parts of a request that its texts bear on.
-struct Parts<'a> {
-    name: Name<'a>,
-    options: Option<&'a v1::ReadOptions>,
-    trees: &'a mut [v1::Query],
-    cursor: Option<&'a mut Vec<u8>>,
-    /// Whether its answer can say that a stage is missing. Pages would not fit together then.
-    may_lack_stage: bool,
-}
-
 /// The column that a text is searched in.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Target {
+struct ModelColumn {
     column: String,
     dim: usize,
     model: [String; 3],
@@ -55,83 +38,35 @@ struct Made {
 }
 
 impl Service {
-    /// Boxed, like the next two, so that searches by vectors do not carry this state.
-    pub(in crate::handlers) fn search_by_texts<'a>(
-        &'a self,
-        call: &'a Call,
-        request: v1::SearchRequest,
-    ) -> Boxed<'a, Result<v1::SearchResponse>> {
-        let way = Way {
-            parts: search_parts,
-            by_vectors: |of, call, request| Box::pin(of.search(call, request)),
-        };
-        Box::pin(async move {
-            let (mut answer, made) = self.by_texts(call, &way, request).await?;
-            if !answer.next.is_empty() {
-                answer.next = [made.cursor_start, answer.next].concat();
-            }
-            note_missing(made.missing, &mut answer.missing_rows, &mut answer.report);
-            self.local.fits(answer)
-        })
-    }
-
-    pub(in crate::handlers) fn search_batch_by_texts<'a>(
-        &'a self,
-        call: &'a Call,
-        request: v1::SearchBatchRequest,
-    ) -> Boxed<'a, Result<v1::SearchBatchResponse>> {
-        let way = Way {
-            parts: batch_parts,
-            by_vectors: |of, call, request| Box::pin(of.search_batch(call, request)),
-        };
-        Box::pin(async move {
-            let (mut answer, made) = self.by_texts(call, &way, request).await?;
-            note_missing(made.missing, &mut answer.missing_rows, &mut answer.report);
-            Ok(answer)
-        })
-    }
-
-    pub(in crate::handlers) fn explain_by_texts<'a>(
-        &'a self,
-        call: &'a Call,
-        request: v1::ExplainRequest,
-    ) -> Boxed<'a, Result<v1::ExplainResponse>> {
-        let way = Way {
-            parts: explained_parts,
-            by_vectors: |of, call, request| Box::pin(of.explain(call, request)),
-        };
-        Box::pin(async move {
-            let (answer, made) = self.by_texts(call, &way, request).await?;
-            Ok(v1::ExplainResponse { models: made.work, ..answer })
-        })
-    }
-
     /// Embeds and searches. The name is resolved for each of the two, so it is looked at once more.
-    async fn by_texts<Q: Clone + Send, A: Send>(
+    pub(in crate::handlers) async fn search_by_texts(
         &self,
         call: &Call,
-        way: &Way<Q, A>,
-        mut request: Q,
-    ) -> Result<(A, Made)> {
+        mut inquiry: Inquiry,
+    ) -> Result<Found> {
         for _ in 0..BEGINNINGS_MAX {
-            let mut sent = request.clone();
-            let mut parts = (way.parts)(&mut sent);
-            let cancel = self.local.cancel(call, parts.options.map_or(0, |of| of.timeout_ms));
-            let mut found = self.targets(call, &mut parts);
+            let mut sent = inquiry.clone();
+            let cancel = self
+                .local
+                .cancel(call, sent.batch.options.as_ref().map_or(0, |options| options.timeout_ms));
+            let mut found = self.columns(call, &mut sent);
             if found.is_err() && !self.router.is_alone() {
                 cancel.wait(self.router.try_to_catch_up(call)).await?;
-                found = self.targets(call, &mut parts);
+                found = self.columns(call, &mut sent);
             }
-            let (collection, targets) = found?;
-            let (made, failure) =
-                self.embed_or_prune((call, &cancel), &collection, &targets, parts).await?;
-            let answer = (way.by_vectors)(self, call, sent).await;
+            let (collection, columns) = found?;
+            let asking = Asking { call, cancel: &cancel, collection: &collection };
+            let (made, failure) = self.embed_or_prune(asking, &columns, &mut sent).await?;
+            let answer = match sent.page_by_vector() {
+                Ok(()) => self.read(call, sent).await,
+                Err(error) => Err(error),
+            };
             // A formula may need the stage that is left out.
             let answer = answer.map_err(|error| {
                 failure.filter(|_| error.kind() == ErrorKind::Invalid).unwrap_or(error)
             });
-            if self.targets(call, &mut (way.parts)(&mut request))?.1 == targets {
-                return Ok((answer?, made));
+            if self.columns(call, &mut inquiry)?.1 == columns {
+                return Ok(made.added_to(answer?));
             }
         }
         Err(Error::unavailable(format!(
@@ -143,18 +78,19 @@ impl Service {
     /// out if it fails. Its error is then returned too.
     async fn embed_or_prune(
         &self,
-        (call, cancel): (&Call, &CancelOnDrop),
-        collection: &CollectionHandle,
-        targets: &[Target],
-        mut parts: Parts<'_>,
+        asking: Asking<'_>,
+        columns: &[ModelColumn],
+        inquiry: &mut Inquiry,
     ) -> Result<(Made, Option<Error>)> {
-        let is_partial = parts.may_lack_stage && parts.options.is_some_and(|of| of.partial_ok);
-        let rest = is_partial.then(|| without_texts(parts.trees)).flatten();
-        let embedding = self.embed_queries((call, cancel), collection, targets, &mut parts);
+        // A plan cannot say that a stage is missing, and pages would not fit together.
+        let may_lack_stage = inquiry.explain.is_none() && inquiry.cursor.is_none();
+        let is_partial = may_lack_stage && convert::partial_ok_in(inquiry.batch.options.as_ref());
+        let rest = is_partial.then(|| without_texts(&inquiry.batch.queries)).flatten();
+        let embedding = self.embed_queries(asking, columns, inquiry);
         let Some((trees, names)) = rest else { return Ok((embedding.await?, None)) };
         let late =
             |_| Err(Error::unavailable("its model did not answer in half of the search's time"));
-        let error = match tokio::time::timeout(cancel.cancel().time_left() / 2, embedding)
+        let error = match tokio::time::timeout(asking.cancel.cancel().time_left() / 2, embedding)
             .await
             .unwrap_or_else(late)
         {
@@ -163,20 +99,19 @@ impl Service {
             }
             outcome => return Ok((outcome?, None)),
         };
-        parts.trees.clone_from_slice(&trees);
+        inquiry.batch.queries = trees;
         let missing = names.iter().map(|name| format!("{name} is left out: {error}")).collect();
         Ok((Made { missing, ..Made::default() }, Some(error)))
     }
 
-    /// Checks the caller's right and the texts. Returns the target of each.
-    fn targets(
+    /// Checks the caller's right and the texts. Returns the column of each.
+    fn columns(
         &self,
         call: &Call,
-        parts: &mut Parts<'_>,
-    ) -> Result<(CollectionHandle, Vec<Target>)> {
-        let collection =
-            call.collection(&self.local.engine, parts.name.database, parts.name.name)?;
-        let stages = stages_with_texts(parts.trees);
+        Inquiry { batch, .. }: &mut Inquiry,
+    ) -> Result<(CollectionHandle, Vec<ModelColumn>)> {
+        let collection = call.collection(&self.local.engine, &batch.database, &batch.collection)?;
+        let stages = stages_with_texts(&mut batch.queries);
         let (count, max) = (stages.len(), limits::QUERIES_MAX);
         if count > max {
             return Err(Error::invalid(format!("{count} texts are more than the limit of {max}")));
@@ -187,27 +122,26 @@ impl Service {
             let ColumnType::Vector(kind) = column.kind else { unreachable!("schemas check it") };
             let Embedding { model, own_name, query_prefix, .. } = embed;
             let model = [model, own_name, query_prefix].map(String::clone);
-            Ok(Target { column: column.name.clone(), dim: kind.dim(), model })
+            Ok(ModelColumn { column: column.name.clone(), dim: kind.dim(), model })
         };
-        let targets = stages.into_iter().map(target).collect::<Result<_>>()?;
-        Ok((collection, targets))
+        let columns = stages.into_iter().map(target).collect::<Result<_>>()?;
+        Ok((collection, columns))
     }
 
     async fn embed_queries(
         &self,
-        (call, cancel): (&Call, &CancelOnDrop),
-        collection: &CollectionHandle,
-        targets: &[Target],
-        parts: &mut Parts<'_>,
+        Asking { call, cancel, collection }: Asking<'_>,
+        columns: &[ModelColumn],
+        inquiry: &mut Inquiry,
     ) -> Result<Made> {
-        let mut by_target = BTreeMap::<_, Vec<_>>::new();
-        for (target, stage) in targets.iter().zip(stages_with_texts(parts.trees)) {
-            by_target.entry(target).or_default().push(stage);
+        let mut by_column = BTreeMap::<_, Vec<_>>::new();
+        for (target, stage) in columns.iter().zip(stages_with_texts(&mut inquiry.batch.queries)) {
+            by_column.entry(target).or_default().push(stage);
         }
         let circle = &circle_of(collection);
         let (mut made, mut cursor) =
-            (Made::default(), parts.cursor.as_deref_mut().filter(|_| targets.len() == 1));
-        for (target, stages) in by_target {
+            (Made::default(), inquiry.cursor.as_mut().filter(|_| columns.len() == 1));
+        for (target, stages) in by_column {
             let (_, embed) = collection.spec.schema.embedded_column(&target.column)?;
             let model = self.models.of_column(embed, object_of(collection))?;
             made.rooms.push(self.models.reserve(stages.len() * target.dim)?);
@@ -247,44 +181,27 @@ impl Service {
     }
 }
 
-impl Target {
+impl ModelColumn {
     fn hash(&self, text: &str) -> [u8; 8] {
         let [_, own_name, prefix] = &self.model;
         xxh3_64([own_name, prefix, text].join("\0").as_bytes()).to_le_bytes()
     }
 }
 
-fn search_parts(request: &mut v1::SearchRequest) -> Parts<'_> {
-    Parts {
-        name: Name { database: &request.database, name: &request.collection },
-        options: request.options.as_ref(),
-        trees: request.query.as_mut_slice(),
-        may_lack_stage: request.cursor.is_none(),
-        cursor: request.cursor.as_mut(),
+impl Made {
+    fn added_to(self, mut found: Found) -> Found {
+        if let Some(plan) = &mut found.plan {
+            plan.models = self.work;
+        }
+        if !found.next.is_empty() {
+            found.next = [self.cursor_start, found.next].concat();
+        }
+        if let Some(report) = found.batch.report.as_mut().filter(|_| !self.missing.is_empty()) {
+            report.recall = None;
+        }
+        found.batch.missing_rows.extend(self.missing);
+        found
     }
-}
-
-fn batch_parts(request: &mut v1::SearchBatchRequest) -> Parts<'_> {
-    Parts {
-        name: Name { database: &request.database, name: &request.collection },
-        options: request.options.as_ref(),
-        trees: &mut request.queries,
-        cursor: None,
-        may_lack_stage: true,
-    }
-}
-
-fn explained_parts(request: &mut v1::ExplainRequest) -> Parts<'_> {
-    Parts { may_lack_stage: false, ..search_parts(request.search.get_or_insert_default()) }
-}
-
-fn note_missing(
-    lines: Vec<String>,
-    missing_rows: &mut Vec<String>,
-    report: &mut Option<v1::SearchReport>,
-) {
-    report.iter_mut().filter(|_| !lines.is_empty()).for_each(|report| report.recall = None);
-    missing_rows.extend(lines);
 }
 
 /// Whether this node is to embed something. For a forwarded search, the first node has done so.
@@ -322,7 +239,7 @@ fn check_text(stage: &v1::Nearest) -> Result<()> {
     }))
 }
 
-fn put_vector(stage: &mut v1::Nearest, target: &Target, vector: &[f32]) {
+fn put_vector(stage: &mut v1::Nearest, target: &ModelColumn, vector: &[f32]) {
     let data = Some(v1::vectors::Data::Floats(v1::FloatValues { values: vector.to_vec() }));
     stage.vector = Some(v1::Vectors { data, ..Default::default() });
     (stage.text, stage.column) = (None, target.column.clone());

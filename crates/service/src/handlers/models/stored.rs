@@ -1,6 +1,6 @@
 //! Reads the texts and vectors that the rows of a write have now, so that no text is embedded twice.
 
-use super::is_null;
+use super::{Asking, is_null, model_of};
 use crate::convert;
 use crate::handlers::Service;
 use half::{bf16, f16};
@@ -11,8 +11,8 @@ use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::value::Kind;
 use vicinal_api::v1::vectors::Data;
 use vicinal_engine::{CollectionHandle, IdRef, Selection, Write};
-use vicinal_gate::{Call, CancelOnDrop, Rpc};
-use vicinal_types::{Column, ElementType, Embedding, Ids, Result};
+use vicinal_gate::Rpc;
+use vicinal_types::{Column, ElementType, Ids, Result};
 
 /// The rows of one read.
 const READ_ROWS: usize = 1_024;
@@ -87,10 +87,10 @@ impl Service {
     /// costs only their embedding.
     pub(super) async fn stored_rows(
         &self,
-        (call, cancel): (&Call, &CancelOnDrop),
-        collection: &CollectionHandle,
-        (column, embed): (&Column, &Embedding),
-        (names, rows): (&Names, &[u32]),
+        Asking { call, cancel, collection }: Asking<'_>,
+        column: &Column,
+        names: &Names,
+        rows: &[u32],
     ) -> HashMap<u32, Stored> {
         let (mut all, time) = (HashMap::new(), READ_TIME.min(cancel.cancel().time_left() / 4));
         let Some(ids) = &names.ids else { return all };
@@ -99,12 +99,12 @@ impl Service {
             let reading = call.acting_as(Rpc::named("Rows.Get").expect("it is in the table"))?;
             for (key, rows) in names.by_tenant(rows) {
                 for rows in rows.chunks(READ_ROWS) {
-                    let asked = convert::ids_out(ids.take(rows));
+                    let asked = v1::Ids::from(ids.take(rows));
                     let request = v1::GetRequest {
                         database: database.clone(),
                         collection: name.clone(),
                         ids: Some(asked.clone()),
-                        columns: vec![embed.from.clone(), column.name.clone()],
+                        columns: vec![model_of(column).from.clone(), column.name.clone()],
                         options: Some(v1::ReadOptions { partial_ok: true, ..Default::default() }),
                         key: key.clone(),
                         with_versions: false,
@@ -125,7 +125,7 @@ impl Service {
         }
         // The name may have gone to another collection meanwhile.
         let is_same =
-            self.local.engine.collection(database, name).is_ok_and(|of| of.id == collection.id);
+            self.local.engine.collection(database, name).is_ok_and(|now| now.id == collection.id);
         if is_same { all } else { HashMap::new() }
     }
 }
@@ -143,7 +143,7 @@ fn stored(rows: &v1::RowBatch) -> Vec<Stored> {
         {
             let floats = [ElementType::F32, ElementType::F16, ElementType::Bf16];
             let element =
-                floats.into_iter().find(|of| convert::element_out(*of) == vectors.element());
+                floats.into_iter().find(|float| v1::ElementType::from(*float) == vectors.element());
             let (Some(element), Some(width)) = (element, bytes.len().checked_div(count)) else {
                 continue;
             };

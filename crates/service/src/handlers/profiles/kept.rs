@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     /// Adds profiles of a size every ten minutes, and checks the first and last that stay.
-    fn check(count: u64, bytes: usize, expected: (u64, u64)) {
+    fn check(count: u64, bytes: usize, expected: std::ops::RangeInclusive<u64>) {
         let mut kept = Kept::default();
         for at in 0..count {
             let summary = v1::ProfileSummary { ended_us: at * 600_000_000, ..Default::default() };
@@ -62,14 +62,14 @@ mod tests {
             kept.add(v1::SampledProfile { summary, pprof, ..Default::default() });
         }
         let ids: Vec<_> = kept.list().iter().map(|summary| summary.id).collect();
-        assert_eq!(ids, (expected.0..=expected.1).collect::<Vec<_>>());
-        assert_eq!(kept.get(expected.0).expect("it is listed").pprof.len(), bytes);
-        assert!(kept.get(expected.0 - 1).is_err());
+        assert_eq!(ids, Vec::from_iter(expected.clone()));
+        assert_eq!(kept.get(*expected.start()).expect("it is listed").pprof.len(), bytes);
+        assert!(kept.get(expected.start() - 1).is_err());
     }
 
     #[test]
     fn profiles_stay_for_a_day_and_within_their_bytes() {
-        check(150, 10, (7, 150));
-        check(5, 10 << 20, (3, 5));
+        check(150, 10, 7..=150);
+        check(5, 10 << 20, 3..=5);
     }
 }

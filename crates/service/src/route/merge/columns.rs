@@ -71,7 +71,8 @@ pub(super) fn take(blocks: &[Block<'_>], picks: &[Pick]) -> Result<v1::RowBatch>
         let all: Option<Vec<_>> = blocks.iter().map(|block| block.column(name)).collect();
         let Some(all) = all else { continue };
         let with_rows = all.iter().zip(blocks);
-        let with_rows = with_rows.map(|(of, block)| Some((of.values.as_ref()?, block.ids.len())));
+        let with_rows =
+            with_rows.map(|(column, block)| Some((column.values.as_ref()?, block.ids.len())));
         let with_rows = with_rows.collect::<Option<_>>().ok_or_else(malformed)?;
         let values = Some(Taking { columns: with_rows, picks }.values()?);
         columns.push(v1::ColumnValues { name: name.clone(), values, nulls: nulls(&all, picks) });
@@ -95,7 +96,7 @@ macro_rules! taken {
     ($taking:expr, $variant:path, $message:ident) => {
         $variant(v1::$message {
             values: $taking.even(|values| match values {
-                $variant(of) => Some(&of.values[..]),
+                $variant(part) => Some(&part.values[..]),
                 _ => None,
             })?,
         })
@@ -107,7 +108,7 @@ macro_rules! taken_items {
     ($taking:expr, $variant:path, $message:ident) => {
         $variant(v1::$message {
             values: $taking.items(|items| match items {
-                $variant(of) => Some(&of.values[..]),
+                $variant(part) => Some(&part.values[..]),
                 _ => None,
             })?,
         })
@@ -136,8 +137,8 @@ impl<'a> Taking<'a> {
     fn vectors(&self, first: &v1::Vectors) -> Result<v1::Vectors> {
         let element = first.element;
         let data_of = |values: &'a Values| {
-            let Values::Vectors(of) = values else { return None };
-            of.data.as_ref().filter(|_| of.element == element)
+            let Values::Vectors(part) = values else { return None };
+            part.data.as_ref().filter(|_| part.element == element)
         };
         let data = match first.data.as_ref().ok_or_else(malformed)? {
             Data::Packed(_) => {
@@ -148,22 +149,25 @@ impl<'a> Taking<'a> {
                 Data::Packed(bytes?.into())
             }
             Data::Sparse(_) => {
-                let of =
-                    |values| if let Data::Sparse(of) = data_of(values)? { Some(of) } else { None };
+                let part = |values| {
+                    if let Data::Sparse(part) = data_of(values)? { Some(part) } else { None }
+                };
                 Data::Sparse(v1::SparseVectors {
-                    lengths: self.even(|values| Some(&of(values)?.lengths[..]))?,
-                    indexes: self
-                        .uneven(|values| of(values).map(|of| (&of.lengths[..], &of.indexes[..])))?,
-                    values: self
-                        .uneven(|values| of(values).map(|of| (&of.lengths[..], &of.values[..])))?,
+                    lengths: self.even(|values| Some(&part(values)?.lengths[..]))?,
+                    indexes: self.uneven(|values| {
+                        part(values).map(|sparse| (&sparse.lengths[..], &sparse.indexes[..]))
+                    })?,
+                    values: self.uneven(|values| {
+                        part(values).map(|sparse| (&sparse.lengths[..], &sparse.values[..]))
+                    })?,
                 })
             }
             Data::Multi(_) => Data::Multi(self.lists(|values| {
-                if let Data::Multi(of) = data_of(values)? { Some(of) } else { None }
+                if let Data::Multi(part) = data_of(values)? { Some(part) } else { None }
             })?),
             Data::Floats(_) => {
                 let floats = self.even(|values| match data_of(values)? {
-                    Data::Floats(of) => Some(&of.values[..]),
+                    Data::Floats(part) => Some(&part.values[..]),
                     Data::Packed(_) | Data::Sparse(_) | Data::Multi(_) => None,
                 });
                 Data::Floats(v1::FloatValues { values: floats? })
@@ -175,12 +179,12 @@ impl<'a> Taking<'a> {
     /// Takes packed lists of vectors. A block without vectors does not tell their size.
     fn lists(
         &self,
-        of: impl Fn(&'a Values) -> Option<&'a v1::MultiVectors>,
+        part: impl Fn(&'a Values) -> Option<&'a v1::MultiVectors>,
     ) -> Result<v1::MultiVectors> {
         let (mut runs, mut known_width) = (Vec::with_capacity(self.columns.len()), None);
         for &(values, _) in &self.columns {
-            let v1::MultiVectors { counts, packed, .. } = of(values).ok_or_else(redeclared)?;
-            let width = packed.len().checked_div(counts.iter().map(|of| *of as usize).sum());
+            let v1::MultiVectors { counts, packed, .. } = part(values).ok_or_else(redeclared)?;
+            let width = packed.len().checked_div(counts.iter().map(|count| *count as usize).sum());
             if width.is_some_and(|width| *known_width.get_or_insert(width) != width) {
                 return Err(redeclared());
             }
@@ -190,12 +194,12 @@ impl<'a> Taking<'a> {
             }
             runs.push(Run { values: &packed[..], starts });
         }
-        let counts = self.even(|values| Some(&of(values)?.counts[..]))?;
+        let counts = self.even(|values| Some(&part(values)?.counts[..]))?;
         Ok(v1::MultiVectors { counts, packed: self.copy(&runs)?.into(), floats: Vec::new() })
     }
 
     fn arrays(&self) -> Result<v1::ArrayValues> {
-        let lengths = self.even(|values| arrays_of(values).map(|of| &of.lengths[..]))?;
+        let lengths = self.even(|values| arrays_of(values).map(|arrays| &arrays.lengths[..]))?;
         let first = self.columns.iter().find_map(|(values, _)| arrays_of(values)?.items.as_ref());
         let items = match first {
             None => None,
@@ -210,10 +214,10 @@ impl<'a> Taking<'a> {
     }
 
     /// Takes from a column in which all rows have the same number of values.
-    fn even<T: Clone + 'a>(&self, of: impl Fn(&'a Values) -> Option<&'a [T]>) -> Result<Vec<T>> {
+    fn even<T: Clone + 'a>(&self, part: impl Fn(&'a Values) -> Option<&'a [T]>) -> Result<Vec<T>> {
         let (mut runs, mut known_width) = (Vec::with_capacity(self.columns.len()), None);
         for &(values, row_count) in &self.columns {
-            let values = of(values).ok_or_else(redeclared)?;
+            let values = part(values).ok_or_else(redeclared)?;
             let width = values.len().checked_div(row_count).unwrap_or(0);
             if row_count > 0 && *known_width.get_or_insert(width) != width {
                 return Err(redeclared());
@@ -224,20 +228,20 @@ impl<'a> Taking<'a> {
     }
 
     /// Takes the items of arrays.
-    fn items<T: Clone + 'a>(&self, of: impl Fn(&'a Items) -> Option<&'a [T]>) -> Result<Vec<T>> {
+    fn items<T: Clone + 'a>(&self, part: impl Fn(&'a Items) -> Option<&'a [T]>) -> Result<Vec<T>> {
         self.uneven(|values| {
             let arrays = arrays_of(values)?;
-            Some((&arrays.lengths[..], arrays.items.as_ref().map_or(Some(&[][..]), &of)?))
+            Some((&arrays.lengths[..], arrays.items.as_ref().map_or(Some(&[][..]), &part)?))
         })
     }
 
     /// Takes from a column that gives the number of values in each row.
     fn uneven<T: Clone + 'a>(
         &self,
-        of: impl Fn(&'a Values) -> Option<(&'a [u32], &'a [T])>,
+        part: impl Fn(&'a Values) -> Option<(&'a [u32], &'a [T])>,
     ) -> Result<Vec<T>> {
         let run = |&(values, _): &(&'a Values, usize)| {
-            let (lengths, values) = of(values)?;
+            let (lengths, values) = part(values)?;
             let mut starts = vec![0];
             for (row, len) in lengths.iter().enumerate() {
                 starts.push(starts[row] + *len as usize);

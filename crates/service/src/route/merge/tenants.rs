@@ -1,7 +1,7 @@
 //! Lists of tenants over several parts, and the keys of merged rows.
 
 use super::columns::Pick;
-use super::{Begun, lines, malformed, once};
+use super::{lines, malformed};
 use crate::convert;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
@@ -12,22 +12,22 @@ use vicinal_types::Result;
 pub(crate) fn list_tenants(
     _: &CollectionHandle,
     request: v1::ListTenantsRequest,
-) -> Begun<'_, v1::ListTenantsRequest, v1::ListTenantsResponse> {
+    answers: Vec<v1::ListTenantsResponse>,
+) -> Result<v1::ListTenantsResponse> {
     let limit = convert::list_tenants_in(&request)?.limit;
-    once(request, move |answers: Vec<v1::ListTenantsResponse>| {
-        let missing_rows = lines(answers.iter().map(|of| &of.missing_rows));
-        let has_more = answers.iter().any(|of| of.has_more);
-        let keyed =
-            |of: v1::Tenant| Ok((convert::key_in(of.key.clone().ok_or_else(malformed)?)?, of));
-        let all = answers.into_iter().flat_map(|of| of.tenants).map(keyed);
-        let mut all = all.collect::<Result<Vec<_>>>()?;
-        all.sort_by(|(a, _), (b, _)| a.cmp(b));
-        Ok(v1::ListTenantsResponse {
-            has_more: has_more || all.len() > limit,
-            tenants: all.into_iter().take(limit).map(|(_, tenant)| tenant).collect(),
-            missing_rows,
-            ..Default::default()
-        })
+    let missing_rows = lines(answers.iter().map(|part| &part.missing_rows));
+    let has_more = answers.iter().any(|part| part.has_more);
+    let keyed = |tenant: v1::Tenant| {
+        Ok((convert::key_in(tenant.key.clone().ok_or_else(malformed)?)?, tenant))
+    };
+    let all = answers.into_iter().flat_map(|part| part.tenants).map(keyed);
+    let mut all = all.collect::<Result<Vec<_>>>()?;
+    all.sort_by(|(a, _), (b, _)| a.cmp(b));
+    Ok(v1::ListTenantsResponse {
+        has_more: has_more || all.len() > limit,
+        tenants: all.into_iter().take(limit).map(|(_, tenant)| tenant).collect(),
+        missing_rows,
+        ..Default::default()
     })
 }
 

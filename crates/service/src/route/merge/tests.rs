@@ -2,26 +2,34 @@
 
 mod rig;
 
-use super::{Begun, Step};
+use crate::convert::{Found, Inquiry};
+use crate::route::read::{Ask, Read};
 use rig::{IDS, Rig};
-use std::cell::Cell;
 use std::collections::HashSet;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll, Waker};
 use vicinal_api::v1;
 use vicinal_api::v1::search_params::EffortKind;
 use vicinal_types::{Column, ColumnId, ErrorKind, IdType, Ids, Result, ScalarType, ShardId};
 
 /// Runs a merge to its end. `ask` answers for all parts.
-fn run<Q, A>(begun: Begun<'_, Q, A>, ask: impl Fn(Q) -> Result<Vec<A>>) -> Result<A> {
-    match begun? {
-        Step::Ask(request, then) => run(then(ask(request)?), ask),
-        Step::Done(answer) => Ok(answer),
-    }
+fn run<Q: Read>(
+    rig: &Rig,
+    request: Q,
+    ask: impl Fn(Q) -> Result<Vec<Q::Answer>> + Sync,
+) -> Result<Q::Answer> {
+    let ask: &Ask<'_, Q> = &|request| Box::pin(std::future::ready(ask(request)));
+    let mut merged = request.merge(&rig.whole, ask);
+    let Poll::Ready(answer) = merged.as_mut().poll(&mut Context::from_waker(Waker::noop())) else {
+        panic!("nothing waits")
+    };
+    answer
 }
 
-/// Answers a request from some parts, with the handler and the merge of one name.
+/// Answers a request from some parts, with the handler of that name.
 macro_rules! merged {
     ($rig:expr, $parts:expr, $rpc:ident, $request:expr) => {
-        run(super::$rpc(&$rig.whole, $request.clone()), |request| {
+        run(&$rig, $request.clone(), |request| {
             $parts.iter().map(|part| rig::$rpc(part, Clone::clone(&request))).collect()
         })
     };
@@ -77,8 +85,8 @@ fn outcome(report: Option<v1::SearchReport>) -> Option<(u32, u64, Option<v1::Exp
     report.map(|report| (report.segments, report.passing_rows, report.recall))
 }
 
-fn found(answer: v1::SearchResponse) -> (Option<v1::Hits>, i32, impl std::fmt::Debug + PartialEq) {
-    (answer.hits, answer.nearer, outcome(answer.report))
+fn found(Found { batch, .. }: Found) -> (Vec<v1::Hits>, i32, impl std::fmt::Debug + PartialEq) {
+    (batch.results, batch.nearer, outcome(batch.report))
 }
 
 #[test]
@@ -86,7 +94,7 @@ fn searches_keep_their_order_offsets_ranges_and_errors() {
     for id_type in [IdType::Int64, IdType::String] {
         let rig = Rig::new(id_type);
         for (column, filter) in
-            ["v", "w"].into_iter().flat_map(|of| filters().map(|filter| (of, filter)))
+            ["v", "w"].into_iter().flat_map(|column| filters().map(|filter| (column, filter)))
         {
             let (radius, inner_radius) = if column == "v" { (30.0, 4.0) } else { (-3.0, 9.0) };
             let of = |k, offset| v1::SearchRequest {
@@ -101,10 +109,10 @@ fn searches_keep_their_order_offsets_ranges_and_errors() {
                 of(500, 0),
                 v1::SearchRequest { radius, inner_radius, ..of(40, 2) },
             ] {
-                same!(rig, search, request, found).expect("hits");
+                same!(rig, search, Inquiry::of_search(request), found).expect("hits");
             }
             for wrong in [of(0, 5), of(10, 16_380), of(10, u32::MAX)] {
-                same!(rig, search, wrong, found).expect_err("a refusal");
+                same!(rig, search, Inquiry::of_search(wrong), found).expect_err("a refusal");
             }
         }
     }
@@ -114,41 +122,52 @@ fn searches_keep_their_order_offsets_ranges_and_errors() {
 fn groups_get_their_rows_from_parts_where_they_are_not_nearest() {
     let rig = Rig::new(IdType::Int64);
     let shapes = [(3, 0, 4), (2, 3, 30), (5, 1, 0), (50, 0, 2)];
-    for (group_by, filter) in
-        ["word", "day", "sold"].into_iter().flat_map(|of| filters().map(|filter| (of, filter)))
+    for (group_by, filter) in ["word", "day", "sold"]
+        .into_iter()
+        .flat_map(|column| filters().map(|filter| (column, filter)))
     {
         for (k, offset, group_size) in shapes {
             let (group_by, filter) = (group_by.to_owned(), filter.clone());
             let one = v1::SearchRequest { offset, group_by, group_size, filter, ..nearest("w", k) };
-            same!(rig, search, one.clone(), found).expect("hits");
-            let v1::SearchRequest { columns, params, filter, group_by, .. } = one;
+            same!(rig, search, Inquiry::of_search(one.clone()), found).expect("hits");
             let vectors = floats(&[0.0, 0.0, 8.0, 8.0, 3.0, -2.0]);
-            let batch = v1::SearchBatchRequest {
-                vector_column: "v".into(),
-                ..v1::SearchBatchRequest {
-                    vectors,
-                    k,
-                    columns,
-                    params,
-                    filter,
-                    offset,
-                    group_by,
-                    group_size,
-                    ..Default::default()
-                }
-            };
-            same!(rig, search_batch, batch, |of| (of.results, outcome(of.report))).expect("hits");
+            let batch =
+                v1::SearchBatchRequest { vector_column: "v".into(), vectors, ..one.into_batch() };
+            same!(rig, search, Inquiry::of_batch(batch.clone()), found).expect("hits");
+            let ring =
+                v1::SearchBatchRequest { inner_radius: Some(9.0), radius: Some(70.0), ..batch };
+            same!(rig, search, Inquiry::of_batch(ring), found).expect("hits");
         }
     }
     for (k, group_size, rounds) in [(3, 1, 1), (50, 4, 1), (3, 4, 2)] {
         let request = v1::SearchRequest { group_by: "word".into(), group_size, ..nearest("v", k) };
-        let asked = Cell::new(0);
-        let ask = |request: v1::SearchRequest| {
-            asked.set(asked.get() + 1);
-            rig.cuts[0].iter().map(|part| rig::search(part, request.clone())).collect()
+        let asked = AtomicUsize::new(0);
+        let ask = |inquiry: Inquiry| {
+            assert!(!inquiry.has_trees(), "a node of any release can answer it");
+            asked.fetch_add(1, Ordering::Relaxed);
+            rig.cuts[0].iter().map(|part| rig::search(part, inquiry.clone())).collect()
         };
-        run(super::search(&rig.whole, request), ask).expect("hits");
-        assert_eq!(asked.get(), rounds, "{k} groups of {group_size}");
+        run(&rig, Inquiry::of_search(request), ask).expect("hits");
+        assert_eq!(asked.into_inner(), rounds, "{k} groups of {group_size}");
+    }
+}
+
+#[test]
+fn a_dense_stage_takes_an_inner_radius_as_a_vector_does() {
+    let rig = Rig::new(IdType::Int64);
+    for group_by in ["", "word"] {
+        let mut ring = v1::SearchRequest {
+            inner_radius: Some(9.0),
+            group_by: group_by.into(),
+            ..nearest("v", 7)
+        };
+        let expected = rig::search(&rig.whole, Inquiry::of_search(ring.clone())).expect("hits");
+        let (column, vector) = (std::mem::take(&mut ring.vector_column), ring.vector.take());
+        let kind =
+            Some(v1::query::Kind::Nearest(v1::Nearest { column, vector, ..Default::default() }));
+        ring.query = Some(v1::Query { kind, ..Default::default() });
+        let hits = same!(rig, search, Inquiry::of_search(ring), |found| found.batch.results);
+        assert_eq!(hits, Ok(expected.batch.results));
     }
 }
 
@@ -160,7 +179,16 @@ fn a_search_of_named_groups_finds_only_those() {
         let only_groups = Some(v1::GroupKeys { keys: keys.to_vec() });
         let request =
             v1::SearchRequest { group_by: group_by.into(), only_groups, ..nearest("v", 3) };
-        rig::search(&rig.whole, request).map(|answer| answer.hits.expect("hits").groups)
+        let groups = |mut found: Found| found.batch.results.remove(0).groups;
+        same!(
+            rig,
+            search,
+            Inquiry::of_search(v1::SearchRequest {
+                group_size: 4 * u32::from(!group_by.is_empty()),
+                ..request
+            }),
+            groups
+        )
     };
     let groups = search("word", &[text("word"), text("none"), v1::Value::default()]).expect("hits");
     let keys: HashSet<_> = groups.iter().map(|group| format!("{:?}", group.key)).collect();
@@ -173,10 +201,7 @@ fn a_search_of_named_groups_finds_only_those() {
         ("sold", vec![text("a")], "sold"),
     ] {
         let error = search(group_by, &keys).expect_err("a refusal");
-        assert!(
-            error.kind() == ErrorKind::Invalid && error.to_string().contains(reason),
-            "{error}"
-        );
+        assert!(error.contains(reason), "{error}");
     }
 }
 
@@ -184,10 +209,11 @@ fn a_search_of_named_groups_finds_only_those() {
 fn pages_of_a_search_go_on_with_any_parts() {
     let rig = Rig::new(IdType::String);
     for (column, filter) in
-        ["v", "w"].into_iter().flat_map(|of| filters().map(|filter| (of, filter)))
+        ["v", "w"].into_iter().flat_map(|column| filters().map(|filter| (column, filter)))
     {
         let request = v1::SearchRequest { filter, cursor: Some(Vec::new()), ..nearest(column, 37) };
-        let (mut of_whole, mut of_parts) = (request.clone(), request);
+        let (mut of_whole, mut of_parts) =
+            (Inquiry::of_search(request.clone()), Inquiry::of_search(request));
         for turn in 0.. {
             let whole = rig::search(&rig.whole, of_whole.clone()).expect("a page");
             let merged = match rig.cuts.get(turn % 4) {
@@ -195,8 +221,8 @@ fn pages_of_a_search_go_on_with_any_parts() {
                 None => rig::search(&rig.whole, of_parts.clone()).expect("a page"),
             };
             assert_eq!(
-                (&merged.hits, merged.next.is_empty()),
-                (&whole.hits, whole.next.is_empty())
+                (&merged.batch.results, merged.next.is_empty()),
+                (&whole.batch.results, whole.next.is_empty())
             );
             if whole.next.is_empty() {
                 break;
@@ -244,7 +270,8 @@ fn scrolls_have_the_same_pages_and_cursors() {
 fn aggregates_are_exact_and_limited_at_the_end() {
     let rig = Rig::new(IdType::Int64);
     let figure = |function, column: &str| v1::Figure { function, column: column.into() };
-    let numbers = (1..=5).flat_map(|function| ["huge", "price"].map(|of| figure(function, of)));
+    let numbers =
+        (1..=5).flat_map(|function| ["huge", "price"].map(|column| figure(function, column)));
     let figures: Vec<_> = numbers.chain((1..=3).map(|function| figure(function, "word"))).collect();
     let by = |column: &str, time_unit| v1::GroupColumn { column: column.into(), time_unit };
     let week = v1::TimeUnit::Week.into();
@@ -252,7 +279,7 @@ fn aggregates_are_exact_and_limited_at_the_end() {
         [vec![], vec![by("word", 0)], vec![by("tags", 0), by("sold", 0), by("day", week)]]
     {
         for (filter, (order, limit)) in
-            filters().into_iter().flat_map(|of| [(of.clone(), (1, 5)), (of, (2, 0))])
+            filters().into_iter().flat_map(|filter| [(filter.clone(), (1, 5)), (filter, (2, 0))])
         {
             let (group_by, figures) = (group_by.clone(), figures.clone());
             let request = v1::AggregateRequest {
@@ -292,24 +319,30 @@ fn flushes_descriptions_plans_and_exports_cover_each_shard_once() {
     let flush = v1::FlushRequest { wait_indexed: true, ..Default::default() };
     let sealed = rig::flush(&rig.cuts[0][0], flush.clone()).expect("sealed").sealed_segments;
     let shards = rig.whole.describe().expect("open").shards.into_iter();
-    let flushed: Vec<_> = shards.filter(|of| of.fully_indexed).map(|of| of.segments).collect();
+    let flushed: Vec<_> =
+        shards.filter(|shard| shard.fully_indexed).map(|shard| shard.segments).collect();
     assert_eq!(flushed, [sealed], "a part seals and counts only its own shard");
     rig.whole.compact(&vicinal_types::Cancel::never()).expect("settled");
     same!(rig, flush, flush).expect("sealed");
-    let shape = |of: v1::DescribeCollectionResponse| {
-        let shards: Vec<_> = of.shards.iter().map(|of| (of.shard, of.rows)).collect();
-        let segments: Vec<_> = of.segments.iter().map(|of| (of.shard, of.segment)).collect();
-        (of.spec, of.rows, of.fully_indexed, of.queries, shards, segments)
+    let shape = |whole: v1::DescribeCollectionResponse| {
+        let shards: Vec<_> = whole.shards.iter().map(|shard| (shard.shard, shard.rows)).collect();
+        let segments: Vec<_> =
+            whole.segments.iter().map(|segment| (segment.shard, segment.segment)).collect();
+        (whole.spec, whole.rows, whole.fully_indexed, whole.queries, shards, segments)
     };
     same!(rig, describe, v1::DescribeCollectionRequest::default(), shape).expect("described");
     let search = Some(v1::SearchRequest { offset: 4, ..nearest("v", 6) });
-    let plan = |of: v1::ExplainResponse| {
-        let segments: Vec<_> =
-            of.segments.iter().map(|of| (of.shard, of.segment, of.rows)).collect();
+    let plan = |found: Found| {
+        let of = found.into_plan();
+        let segments: Vec<_> = of
+            .segments
+            .iter()
+            .map(|segment| (segment.shard, segment.segment, segment.rows))
+            .collect();
         (of.k, of.recall, of.analysis.map(|analysis| analysis.hits), segments)
     };
     let request = v1::ExplainRequest { search, analyze: true, ..Default::default() };
-    same!(rig, explain, request, plan).expect("a plan");
+    same!(rig, search, Inquiry::of_explain(request).expect("a search"), plan).expect("a plan");
     let heads = || rig.cuts[1].iter().map(rig::export_head).collect::<Vec<_>>();
     assert_eq!(super::export_head(heads()).expect("a head"), rig::export_head(&rig.whole));
 }
@@ -317,17 +350,19 @@ fn flushes_descriptions_plans_and_exports_cover_each_shard_once() {
 #[test]
 fn parts_with_different_columns_give_those_that_all_have() {
     let rig = Rig::new(IdType::Int64);
-    let request = v1::SearchRequest { columns: vec!["*".into()], ..nearest("v", 20) };
+    let request =
+        Inquiry::of_search(v1::SearchRequest { columns: vec!["*".into()], ..nearest("v", 20) });
     let before = rig::search(&rig.whole, request.clone()).expect("hits");
     let (early, late) = (&rig.cuts[1][0], &rig.cuts[1][1]);
     let (first, head) =
         (rig::search(early, request.clone()).expect("hits"), rig::export_head(early));
     let added = Column::scalar(ColumnId(0), "added", ScalarType::Int64, true);
     rig.engine.add_column("", "c", added, None).expect("a new column");
-    let shards: Vec<_> = late.describe().expect("open").shards.iter().map(|of| of.shard).collect();
+    let shards: Vec<_> =
+        late.describe().expect("open").shards.iter().map(|shard| shard.shard).collect();
     let late = rig.engine.collection("", "c").expect("there").part(&shards);
     let ask = |request| rig::search(&late, request).map(|second| vec![second, first.clone()]);
-    assert_eq!(run(super::search(&rig.whole, request), ask).expect("hits").hits, before.hits);
+    assert_eq!(run(&rig, request, ask).expect("hits").batch.results, before.batch.results);
     let error = super::export_head(vec![head, rig::export_head(&late)]).expect_err("two schemas");
     assert_eq!(error.kind(), ErrorKind::Unavailable);
 }
@@ -336,7 +371,7 @@ fn parts_with_different_columns_give_those_that_all_have() {
 fn every_part_has_its_own_view_number_and_unknown_shards_are_refused() {
     let rig = Rig::new(IdType::Int64);
     let handles = rig.cuts.iter().flatten().chain([&rig.whole]);
-    let numbers: HashSet<_> = handles.map(|of| of.view_number().expect("open")).collect();
+    let numbers: HashSet<_> = handles.map(|handle| handle.view_number().expect("open")).collect();
     assert_eq!(numbers.len(), 9);
     let error = rig::count(&rig.whole.clone().part(&[ShardId::default()]), Default::default());
     assert_eq!(error.expect_err("no such shard").kind(), ErrorKind::Unavailable);

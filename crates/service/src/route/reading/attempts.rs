@@ -1,10 +1,11 @@
 //! The requests that one read has under way.
 
-use super::{Form, Reading};
+use super::{Extent, Reading};
 use crate::local::Boxed;
 use crate::route::balance::Offer;
-use crate::route::forward::Outcome;
+use crate::route::forward::{Outcome, Recipient};
 use crate::route::open_shards::{Failure, is_led};
+use crate::route::read::Read;
 use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::Duration;
@@ -19,13 +20,13 @@ const LOOK: Duration = Duration::from_millis(50);
 /// rest. If there are more than this, they go together.
 const APART_MAX: usize = 16;
 
-pub(super) struct Attempts<'a, 'j, Q, A> {
-    reading: &'a Reading<'a, 'j, Q, A>,
+pub(super) struct Attempts<'a, Q: Read> {
+    reading: &'a Reading<'a>,
     request: &'a Q,
-    form: Form,
+    extent: Extent,
     /// Dropping one cancels its request.
-    under_way: Vec<Attempt<'a, A>>,
-    answers: Vec<A>,
+    under_way: Vec<Attempt<'a, Q::Answer>>,
+    answers: Vec<Q::Answer>,
 }
 
 /// One request to one node. A hedge has the same shards and the same start as its original.
@@ -37,16 +38,16 @@ struct Attempt<'a, A> {
     outcome: Boxed<'a, Outcome<A>>,
 }
 
-impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
-    pub(super) fn new(reading: &'a Reading<'a, 'j, Q, A>, request: &'a Q, form: Form) -> Self {
-        Self { reading, request, form, under_way: Vec::new(), answers: Vec::new() }
+impl<'a, Q: Read> Attempts<'a, Q> {
+    pub(super) fn new(reading: &'a Reading<'a>, request: &'a Q, extent: Extent) -> Self {
+        Self { reading, request, extent, under_way: Vec::new(), answers: Vec::new() }
     }
 
     pub(super) fn are_over(&self) -> bool {
         self.under_way.is_empty() && !self.reading.open.lock().is_open()
     }
 
-    pub(super) fn into_answers(self) -> Vec<A> {
+    pub(super) fn into_answers(self) -> Vec<Q::Answer> {
         self.answers
     }
 
@@ -59,15 +60,17 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
             return Ok(true);
         }
         // A node that is cut off closes no connection.
-        let is_away = |attempt: &Attempt<'_, A>| {
-            routes.iter().any(|of| of.shard == attempt.shards[0] && of.away.contains(&attempt.node))
+        let is_away = |attempt: &Attempt<'_, Q::Answer>| {
+            routes
+                .iter()
+                .any(|route| route.shard == attempt.shards[0] && route.away.contains(&attempt.node))
         };
         while let Some(at) = self.under_way.iter().position(is_away) {
             self.end(at, Outcome::Unreached)?;
         }
         let offers = reading.open.lock().due(&routes, now);
         let mut shares = self.shares(offers, &routes);
-        if self.form == Form::Whole && !shares.is_empty() {
+        if self.extent == Extent::Whole && !shares.is_empty() {
             let (node, shards) = &shares[0];
             if shards.len() < reading.open.lock().len() || !self.suits(*node, shards, &routes) {
                 return Ok(false);
@@ -76,7 +79,7 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
         // A cheap local search runs while it is polled, so the other nodes get theirs first.
         shares.sort_by_key(|(node, _)| *node == reading.choice.own);
         for (node, shards) in shares {
-            let attempt = self.attempt((node, false), shards, &routes);
+            let attempt = self.attempt(Recipient { node, is_hedge: false }, shards, &routes);
             self.under_way
                 .push(Attempt { hedge_at: reading.slow.map(|slow| now + slow), ..attempt });
         }
@@ -122,7 +125,7 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
     /// Whether a node has the shards, and all others if the answer must be whole.
     fn suits(&self, node: NodeId, shards: &[ShardId], routes: &[ShardRoute]) -> bool {
         let is_read =
-            |route: &&ShardRoute| self.form == Form::Whole || shards.contains(&route.shard);
+            |route: &&ShardRoute| self.extent == Extent::Whole || shards.contains(&route.shard);
         routes.iter().filter(is_read).all(|route| route.nodes.contains(&node))
     }
 
@@ -133,7 +136,10 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
                 continue;
             }
             let Attempt { node, ref shards, start, .. } = self.under_way[at];
-            let holders = routes.iter().filter(|of| of.shard == shards[0]).flat_map(|of| &of.nodes);
+            let holders = routes
+                .iter()
+                .filter(|route| route.shard == shards[0])
+                .flat_map(|route| &route.nodes);
             let is_other = |other: &NodeId| {
                 *other != node
                     && self.suits(*other, shards, routes)
@@ -146,23 +152,25 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
             let offer = vec![(shards[0], others)];
             let (other, _) = router.loads.cover(offer, reading.choice, router.local.clock.now())[0];
             router.counts.hedged.fetch_add(1, Ordering::Relaxed);
-            let attempt = self.attempt((other, true), shards.clone(), routes);
+            let attempt =
+                self.attempt(Recipient { node: other, is_hedge: true }, shards.clone(), routes);
             self.under_way.push(Attempt { start, ..attempt });
         }
     }
 
     fn attempt(
         &self,
-        (node, is_hedge): (NodeId, bool),
+        recipient: Recipient,
         shards: Vec<ShardId>,
         routes: &[ShardRoute],
-    ) -> Attempt<'a, A> {
+    ) -> Attempt<'a, Q::Answer> {
         let (reading, start) = (self.reading, self.reading.elapsed());
         let (policy, collection) = (reading.policy, reading.collection);
         let mut wait = reading.open.lock().ask(&shards, start);
         if policy.is_lenient() {
             // There is no second attempt, so the one may be longer. Without a leader it is in vain.
-            let has_leaders = routes.iter().filter(|of| shards.contains(&of.shard)).all(is_led);
+            let has_leaders =
+                routes.iter().filter(|route| shards.contains(&route.shard)).all(is_led);
             wait = if has_leaders { wait * 4 } else { Duration::ZERO };
             wait = wait.min(reading.cancel.cancel().time_left() / 2);
         }
@@ -174,22 +182,22 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
             schema_version: collection.schema_version,
             shard_count: Some(collection.shard_count),
             shards: shards.clone(),
-            is_part: self.form == Form::Parts,
+            is_part: self.extent == Extent::Parts,
             wait,
             is_lenient: policy.is_lenient(),
             request_id: Some(reading.job.call.record().id),
         };
-        let outcome = Box::pin(reading.ask((node, is_hedge), header, self.request.clone()));
-        Attempt { node, shards, start, hedge_at: None, outcome }
+        let outcome = Box::pin(reading.ask(recipient, header, self.request.clone()));
+        Attempt { node: recipient.node, shards, start, hedge_at: None, outcome }
     }
 
-    fn end(&mut self, at: usize, outcome: Outcome<A>) -> Result<()> {
+    fn end(&mut self, at: usize, outcome: Outcome<Q::Answer>) -> Result<()> {
         let Attempt { node, shards, start, .. } = self.under_way.remove(at);
         let (reading, router) = (self.reading, self.reading.job.router);
         let failure = match outcome {
             Outcome::Answered(mut answer, round_trip) => {
                 self.under_way.retain(|twin| twin.shards != shards);
-                let fields = (reading.job.method.fields)(&mut answer);
+                let fields = Q::fields(&mut answer);
                 if let Some(wait) = reading.tally.lock().note(fields, round_trip) {
                     router.loads.note_wait(node, wait, router.local.clock.now());
                 }
@@ -226,19 +234,16 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
     }
 }
 
-impl<Q: Clone + Send + Sync, A: Default + Send> Reading<'_, '_, Q, A> {
-    async fn ask(
+impl Reading<'_> {
+    async fn ask<Q: Read>(
         &self,
-        (node, is_hedge): (NodeId, bool),
+        recipient: Recipient,
         header: ForwardHeader,
         request: Q,
-    ) -> Outcome<A> {
-        let _under_way = self.job.router.loads.begin(node);
-        if node != self.choice.own {
-            return self
-                .job
-                .forward((node, is_hedge), &header, self.cancel.cancel(), request)
-                .await;
+    ) -> Outcome<Q::Answer> {
+        let _under_way = self.job.router.loads.begin(recipient.node);
+        if recipient.node != self.choice.own {
+            return self.job.forward(recipient, &header, self.cancel.cancel(), request).await;
         }
         match self.job.answer_share(&header, &self.policy.level, self.cancel.part(), request).await
         {

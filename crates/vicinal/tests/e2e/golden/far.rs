@@ -27,7 +27,7 @@ fn setup(directory: &Path) -> Setup {
     setup.with("TIERING__L2_BYTES", 32 << 20).with("FLUSH__COMPACTION", false)
 }
 
-fn text(path: &Path) -> &str {
+pub(super) fn text(path: &Path) -> &str {
     path.to_str().expect("a temporary path is text")
 }
 

@@ -1,6 +1,6 @@
 //! A data directory with a compact graph, and with an inlined one whose own vectors are packed.
 
-use super::{COMPARING_NANOS, copy, folders, kill_and_keep, setup};
+use super::{COMPARING_NANOS, check_released, kill_and_keep, setup};
 use crate::kinds::compare_slowly;
 use crate::process::{Server, write_file};
 use serde_json::Value;
@@ -40,16 +40,7 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn graphs_of_released_versions_give_their_answers() {
-    for folder in folders("graphs") {
-        let directory = tempfile::tempdir().expect("a directory");
-        let setup = setup(directory.path());
-        copy(&folder.join("data"), setup.data());
-        compare_slowly(setup.data(), COMPARING_NANOS);
-        let server = setup.start();
-        let expected = std::fs::read_to_string(folder.join("answers.txt")).expect("a text");
-        assert_eq!(answers(&server), expected);
-        assert!(!server.http("/metrics").1.contains("\nvicinal_index_builds_total"));
-    }
+    check_released("graphs", setup, answers, |_| ());
 }
 
 /// Also generates the folder `graphs` of a release.

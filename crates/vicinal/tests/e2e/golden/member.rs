@@ -3,6 +3,7 @@
 //! The node joined a cluster of one, got its replicas as seeds, and then removed the other node. So
 //! it holds the stored forms of a cluster, and one process can open it.
 
+use super::far::text;
 use super::{GOLDEN, copy, versions};
 use crate::process::{Server, Setup, free_address, until, write_file};
 use std::path::Path;
@@ -19,10 +20,6 @@ columns:
 
 fn setup(directory: &Path) -> Setup {
     Setup::new(directory).with("CLUSTER__ADDRESS", free_address())
-}
-
-fn text(path: &Path) -> &str {
-    path.to_str().expect("a temporary path is text")
 }
 
 fn import(server: &Server, directory: &Path, ids: std::ops::Range<i64>) {

@@ -1,6 +1,6 @@
 //! A data directory with renamed collections and an empty database.
 
-use super::{copy, folders, kill_and_keep};
+use super::{check_released, kill_and_keep};
 use crate::process::{Server, Setup, write_file};
 
 const DECLARATION: &str = "\
@@ -29,16 +29,10 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn names_and_databases_of_released_versions_give_their_answers() {
-    for folder in folders("names") {
-        let directory = tempfile::tempdir().expect("a directory");
-        let setup = Setup::new(directory.path());
-        copy(&folder.join("data"), setup.data());
-        let server = setup.start();
-        let expected = std::fs::read_to_string(folder.join("answers.txt")).expect("a text");
-        assert_eq!(answers(&server), expected);
+    check_released("names", Setup::new, answers, |server| {
         server.run(&["rename", "-c", "second", "third"]);
         server.run(&["databases", "drop", "empty"]);
-    }
+    });
 }
 
 /// Also generates the folder `names` of a release.

@@ -1,6 +1,6 @@
 //! A data directory with an index of JSON paths. Its terms must keep their meaning.
 
-use super::{copy, folders, kill_and_keep};
+use super::{check_released, kill_and_keep};
 use crate::process::{Server, Setup, write_file};
 
 const DECLARATION: &str = "\
@@ -50,15 +50,7 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn indexes_of_paths_of_released_versions_give_their_answers() {
-    for folder in folders("paths") {
-        let directory = tempfile::tempdir().expect("a directory");
-        let setup = Setup::new(directory.path());
-        copy(&folder.join("data"), setup.data());
-        let server = setup.start();
-        let expected = std::fs::read_to_string(folder.join("answers.txt")).expect("a text");
-        assert_eq!(answers(&server), expected);
-        assert!(!server.http("/metrics").1.contains("vicinal_scalar_index_build_seconds_count"));
-    }
+    check_released("paths", Setup::new, answers, |_| ());
 }
 
 /// Also generates the folder `paths` of a release.

@@ -1,7 +1,7 @@
 //! A data directory with lists of vectors, a truncated index, a model and the later functions of
 //! filters, in files and in the log.
 
-use super::{COMPARING_NANOS, copy, folders, kill_and_keep};
+use super::{COMPARING_NANOS, check_released, kill_and_keep};
 use crate::embed::mock::{Mock, Reply};
 use crate::kinds::compare_slowly;
 use crate::process::{Server, Setup, write_file};
@@ -70,19 +70,7 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn lists_models_and_truncated_indexes_of_released_versions_give_their_answers() {
-    for folder in folders("ranking") {
-        let directory = tempfile::tempdir().expect("a directory");
-        let setup = setup(directory.path());
-        copy(&folder.join("data"), setup.data());
-        compare_slowly(setup.data(), COMPARING_NANOS);
-        let server = setup.start();
-        let expected = std::fs::read_to_string(folder.join("answers.txt")).expect("a text");
-        assert_eq!(answers(&server), expected);
-        let (_, page) = server.http("/metrics");
-        for built in ["\nvicinal_index_builds_total", "vicinal_scalar_index_build_seconds_count"] {
-            assert!(!page.contains(built), "{built}");
-        }
-    }
+    check_released("ranking", setup, answers, |_| ());
 }
 
 /// Also generates the folder `ranking` of a release.

@@ -1,6 +1,6 @@
 //! A data directory with a shard key, a large tenant and splits, in files and in the log.
 
-use super::{copy, folders, kill_and_keep};
+use super::{check_released, kill_and_keep};
 use crate::process::{Server, Setup, write_file};
 
 const DECLARATION: &str = "\
@@ -49,15 +49,9 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn tenants_and_splits_of_released_versions_give_their_answers() {
-    for folder in folders("tenants") {
-        let directory = tempfile::tempdir().expect("a directory");
-        let setup = Setup::new(directory.path());
-        copy(&folder.join("data"), setup.data());
-        let server = setup.start();
-        let expected = std::fs::read_to_string(folder.join("answers.txt")).expect("a text");
-        assert_eq!(answers(&server), expected);
+    check_released("tenants", Setup::new, answers, |server| {
         server.run(&["delete", "-c", "tenants", "--key", "org1", "1"]);
-    }
+    });
 }
 
 /// Also generates the folder `tenants` of a release.

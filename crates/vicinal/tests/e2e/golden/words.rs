@@ -1,6 +1,6 @@
 //! A data directory with text indexes and a sparse column, in files and in the log.
 
-use super::{copy, folders, kill_and_keep};
+use super::{check_released, kill_and_keep};
 use crate::process::{Server, Setup, write_file};
 
 const DECLARATION: &str = "\
@@ -44,17 +44,7 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn postings_of_released_versions_give_their_answers() {
-    for folder in folders("words") {
-        let directory = tempfile::tempdir().expect("a directory");
-        let setup = Setup::new(directory.path());
-        copy(&folder.join("data"), setup.data());
-        let server = setup.start();
-        assert_eq!(
-            answers(&server),
-            std::fs::read_to_string(folder.join("answers.txt")).expect("a text")
-        );
-        assert!(!server.http("/metrics").1.contains("vicinal_scalar_index_build_seconds_count"));
-    }
+    check_released("words", Setup::new, answers, |_| ());
 }
 
 /// Also generates the folder `words` of a release.

@@ -1,15 +1,14 @@
 //! The vectors that a collection should have, and their exact scores under its metric.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{DIM, NAME, rows, spec, vector};
+use crate::fixture::{DIM, NAME, filter, rows, spec, vector};
 use crate::segments::export::{begin, pages};
 use rand::Rng as _;
 use rand::rngs::SmallRng;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
-use vicinal_engine::{ApplyMode, Engine, GroupHits, RowFilter, Search, Selection, Update, Write};
-use vicinal_filter::Expression;
+use vicinal_engine::{ApplyMode, Engine, GroupHits, Search, Selection, Update, Write};
 use vicinal_types::{
     Cancel, CollectionSpec, ColumnId, ColumnType, Effort, ElementType, Ids, Metric, Result,
     RowBatch, Schema, VectorInput, VectorType,
@@ -24,10 +23,6 @@ pub(crate) const QUERY: [f32; DIM] = [0.5, -2.0, 1.25, 3.0];
 pub(crate) struct Model {
     pub(crate) metric: Metric,
     vectors: BTreeMap<i64, [u32; DIM]>,
-}
-
-pub(crate) fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
 /// A declaration whose first column is for any metric, and has this type.

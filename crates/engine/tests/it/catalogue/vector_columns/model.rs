@@ -1,13 +1,12 @@
 //! A map that says which vectors each row should have, and random steps for it and the engine.
 
 use crate::blocking::Blocking as _;
-use crate::fixture::{DIM, NAME, rows, vector};
+use crate::fixture::{DIM, NAME, filter, hit_ids, rows, vector};
 use crate::segments::export::{begin, pages};
 use rand::Rng as _;
 use rand::rngs::SmallRng;
 use std::collections::BTreeMap;
-use vicinal_engine::{Engine, GroupHits, RowFilter, Search, Selection, Update, Write};
-use vicinal_filter::Expression;
+use vicinal_engine::{Engine, GroupHits, Search, Selection, Update, Write};
 use vicinal_types::{
     Bitmap, Cancel, Column, ColumnId, Effort, ElementType, Ids, Metric, Result, RowBatch,
     VectorInput, VectorType,
@@ -17,10 +16,6 @@ use vicinal_types::{
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Model(BTreeMap<String, BTreeMap<i64, [f32; DIM]>>);
 
-pub(super) fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).expect("a filter"))
-}
-
 pub(super) fn nullable(name: &str) -> Column {
     let kind = VectorType::new(4, ElementType::F32, Metric::L2).expect("a type");
     Column::nullable_vector(ColumnId::default(), name, kind)
@@ -28,8 +23,7 @@ pub(super) fn nullable(name: &str) -> Column {
 
 pub(super) fn hits(engine: &Engine, search: Search) -> Vec<i64> {
     let answer = engine.search_blocking("", NAME, search, Cancel::never()).expect("a search");
-    let Ids::Int(ids) = &answer.results[0].rows.ids else { panic!("integer ids") };
-    ids.clone()
+    hit_ids(&answer, 0)
 }
 
 impl Model {

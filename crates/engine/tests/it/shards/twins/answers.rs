@@ -1,18 +1,12 @@
 //! The answers of a collection to every kind of read, as lines of text.
 
 use super::{IDS, filter, ids};
-use std::sync::mpsc;
+use crate::blocking::wait;
 use vicinal_engine::{
-    Aggregate, CollectionHandle, Count, Direction, Done, Figure, Function, Get, GroupColumn,
-    GroupHits, GroupOrder, OrderBy, Scroll, Search,
+    Aggregate, CollectionHandle, Count, Direction, Figure, Function, Get, GroupColumn, GroupHits,
+    GroupOrder, OrderBy, Scroll, Search,
 };
 use vicinal_types::{Cancel, Effort, RowBatch, VectorInput};
-
-fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> T {
-    let (sender, receiver) = mpsc::channel();
-    start(Box::new(move |outcome| drop(sender.send(outcome))));
-    receiver.recv().expect("an outcome").expect("no error")
-}
 
 /// One line for each row, with all that the batch has of it.
 fn lines(rows: &RowBatch) -> Vec<String> {

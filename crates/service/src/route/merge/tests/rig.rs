@@ -1,6 +1,6 @@
 //! A collection of five shards on one engine, and handlers that answer from a part of it.
 
-use crate::convert;
+use crate::convert::{self, Asked, Found, Inquiry};
 use arrow_array::{ArrayRef, BooleanArray, Float64Array, Int64Array, ListArray, StringArray};
 use arrow_buffer::{NullBuffer, OffsetBuffer};
 use rand::rngs::SmallRng;
@@ -49,7 +49,7 @@ impl Rig {
         }
         whole.write_blocking(Write::Delete(ids(id_type, (0..IDS).step_by(7))), None).expect("gone");
         let shards: Vec<_> =
-            whole.describe().expect("open").shards.iter().map(|of| of.shard).collect();
+            whole.describe().expect("open").shards.iter().map(|shard| shard.shard).collect();
         let part = |places: &&[usize]| {
             whole.clone().part(&places.iter().map(|at| shards[*at]).collect::<Vec<_>>())
         };
@@ -130,78 +130,75 @@ fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result<T> {
     receiver.recv().expect("an outcome")
 }
 
-pub(super) fn search(
-    of: &CollectionHandle,
-    request: v1::SearchRequest,
-) -> Result<v1::SearchResponse> {
-    let search = convert::search_in(of, request)?.search;
-    let mut answer = wait(|done| of.search(search, Cancel::never(), done))?;
-    let next = answer.results[0].next.take().unwrap_or_default();
-    convert::single_out(convert::batch_out(of, answer, Duration::ZERO)?, next)
+pub(super) fn search(part: &CollectionHandle, inquiry: Inquiry) -> Result<Found> {
+    let never = Cancel::never();
+    match convert::search_in(part, inquiry)? {
+        Asked::Vectors(search, None) => {
+            convert::found_out(part, wait(|done| part.search(search, never, done))?, Duration::ZERO)
+        }
+        Asked::Vectors(search, Some(how)) => wait(|done| part.explain(search, how, never, done))
+            .map(convert::explanation_out)
+            .map(Found::of_plan),
+        Asked::Trees(search, round) => convert::trees_out(
+            part,
+            wait(|done| part.search_trees(search, &round, never, done))?,
+            Duration::ZERO,
+        ),
+    }
 }
 
-pub(super) fn search_batch(
-    of: &CollectionHandle,
-    request: v1::SearchBatchRequest,
-) -> Result<v1::SearchBatchResponse> {
-    let search = convert::batch_in(of, request)?.search;
-    convert::batch_out(of, wait(|done| of.search(search, Cancel::never(), done))?, Duration::ZERO)
-}
-
-pub(super) fn explain(
-    of: &CollectionHandle,
-    request: v1::ExplainRequest,
-) -> Result<v1::ExplainResponse> {
-    let explain = convert::explain_in(&request)?;
-    let search = convert::search_in(of, request.search.expect("a search"))?.search;
-    wait(|done| of.explain(search, explain, Cancel::never(), done)).map(convert::explanation_out)
-}
-
-pub(super) fn get(of: &CollectionHandle, request: v1::GetRequest) -> Result<v1::GetResponse> {
-    let ids = convert::fetch_ids_in(of, request.ids)?;
+pub(super) fn get(handle: &CollectionHandle, request: v1::GetRequest) -> Result<v1::GetResponse> {
+    let ids = convert::fetch_ids_in(handle, request.ids)?;
     let page =
-        of.get(&Get { ids, columns: request.columns, partial_ok: false }, &Cancel::never())?;
-    Ok(v1::GetResponse { rows: Some(convert::rows_out(of, page.rows)?), ..Default::default() })
+        handle.get(&Get { ids, columns: request.columns, partial_ok: false }, &Cancel::never())?;
+    Ok(v1::GetResponse { rows: Some(convert::rows_out(handle, page.rows)?), ..Default::default() })
 }
 
-pub(super) fn count(of: &CollectionHandle, request: v1::CountRequest) -> Result<v1::CountResponse> {
+pub(super) fn count(
+    handle: &CollectionHandle,
+    request: v1::CountRequest,
+) -> Result<v1::CountResponse> {
     let count =
         Count { filter: request.filter.map(convert::filter_in).transpose()?, partial_ok: false };
-    let rows = wait(|done| of.count(&count, Cancel::never(), done))?;
+    let rows = wait(|done| handle.count(&count, Cancel::never(), done))?;
     Ok(v1::CountResponse { rows, ..Default::default() })
 }
 
 pub(super) fn scroll(
-    of: &CollectionHandle,
+    handle: &CollectionHandle,
     request: v1::ScrollRequest,
 ) -> Result<v1::ScrollResponse> {
     let scroll = convert::scroll_in(request)?;
-    let page = wait(|done| of.scroll(scroll, Cancel::never(), done))?;
-    let (rows, next) = (Some(convert::rows_out(of, page.rows)?), page.next.unwrap_or_default());
+    let page = wait(|done| handle.scroll(scroll, Cancel::never(), done))?;
+    let (rows, next) = (Some(convert::rows_out(handle, page.rows)?), page.next.unwrap_or_default());
     Ok(v1::ScrollResponse { rows, next, ..Default::default() })
 }
 
 pub(super) fn aggregate(
-    of: &CollectionHandle,
+    handle: &CollectionHandle,
     request: v1::AggregateRequest,
 ) -> Result<v1::AggregateResponse> {
     let asked = convert::aggregate_in(request)?;
-    wait(|done| of.aggregate(asked, Cancel::never(), done)).map(convert::aggregated_out)
+    wait(|done| handle.aggregate(asked, Cancel::never(), done)).map(convert::aggregated_out)
 }
 
-pub(super) fn flush(of: &CollectionHandle, request: v1::FlushRequest) -> Result<v1::FlushResponse> {
-    Ok(v1::FlushResponse { sealed_segments: of.flush(request.wait_indexed, &Cancel::never())? })
+pub(super) fn flush(
+    handle: &CollectionHandle,
+    request: v1::FlushRequest,
+) -> Result<v1::FlushResponse> {
+    Ok(v1::FlushResponse { sealed_segments: handle.flush(request.wait_indexed, &Cancel::never())? })
 }
 
 pub(super) fn describe(
-    of: &CollectionHandle,
+    handle: &CollectionHandle,
     _: v1::DescribeCollectionRequest,
 ) -> Result<v1::DescribeCollectionResponse> {
-    of.describe().map(convert::description_out)
+    handle.describe().map(convert::description_out)
 }
 
-pub(super) fn export_head(of: &CollectionHandle) -> v1::ExportResponse {
-    let export = wait(|done| of.export(&Count::default(), Cancel::never(), done)).expect("begun");
+pub(super) fn export_head(handle: &CollectionHandle) -> v1::ExportResponse {
+    let export =
+        wait(|done| handle.export(&Count::default(), Cancel::never(), done)).expect("begun");
     let spec = Some(convert::spec_out(&export.collection().spec));
     v1::ExportResponse { spec, row_count: export.row_count(), ..Default::default() }
 }

@@ -2,11 +2,16 @@
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+/// The values of the `{names}` in a condition.
+pub type Parameters = Option<BTreeMap<String, Parameter>>;
 
 /// Types that stand only for their schema. `$is_answer` tells whether an answer is described.
 macro_rules! schemas {
     ($($name:ident as $title:literal, |$is_answer:pat_param| $schema:expr;)+) => {$(
-        pub(crate) struct $name;
+        /// Stands for a schema.
+        pub struct $name;
 
         impl JsonSchema for $name {
             fn schema_name() -> Cow<'static, str> {

@@ -14,7 +14,8 @@ use serde_json::value::RawValue;
 use vicinal_api::v1::{self, search_params::EffortKind};
 use vicinal_types::limits::{EFFORT_MAX, K_MAX};
 
-pub(super) struct Part {
+#[derive(Clone)]
+pub(super) struct SubSearch {
     /// The place of its field in the view.
     pub(super) field: usize,
     pub(super) scale: Scale,
@@ -62,7 +63,7 @@ struct Tuning<'a> {
     search_list: Option<&'a RawValue>,
 }
 
-impl Part {
+impl SubSearch {
     pub(super) fn new(around: &Around<'_>, request: &SearchRequest) -> Outcome<Self> {
         let (view, params) = (around.view, &request.search_params[..]);
         let at = searched_field(view, pairs::get(params, "anns_field").unwrap_or_default())?;

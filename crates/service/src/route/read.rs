@@ -1,6 +1,5 @@
-//! The facts about an RPC that routing needs.
+//! What routing needs to know of a request.
 
-use super::merge::Begun;
 use crate::local::{Boxed, Local};
 use std::sync::Arc;
 use tonic::transport::Channel;
@@ -10,29 +9,45 @@ use vicinal_engine::CollectionHandle;
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_types::{NodeId, Result};
 
-/// Answers a request from the shards of a handle.
-type Here<Q, A> =
-    for<'a> fn(&'a Arc<Local>, &'a Call, CancelOnDrop, CollectionHandle, Q) -> Boxed<'a, Result<A>>;
+/// Has all parts of a collection answer a request, and gives at least one answer.
+pub(crate) type Ask<'a, Q> = dyn Fn(Q) -> Boxed<'a, Result<Vec<<Q as Read>::Answer>>> + Sync + 'a;
 
-type Sent<A> = Boxed<'static, Result<Response<A>, Status>>;
-type Merge<Q, A> = fn(&CollectionHandle, Q) -> Begun<'_, Q, A>;
+pub(crate) type Sent<A> = Boxed<'static, Result<Response<A>, Status>>;
 
-/// An RPC with the request `Q` and the answer `A`.
-pub(crate) struct Method<Q, A> {
-    pub(super) kind: Kind,
-    pub(super) target: fn(&Q) -> Target<'_>,
-    /// Answers from this node's replicas.
-    pub(super) local: Here<Q, A>,
-    /// Calls the RPC on another node.
-    pub(super) send: fn(Line, Request<Q>) -> Sent<A>,
-    /// Makes one answer from those of several nodes.
-    pub(super) merge: Merge<Q, A>,
-    pub(super) fields: fn(&mut A) -> Fields<'_>,
+/// A request that reads one collection.
+pub(crate) trait Read: Clone + Send + Sync + 'static {
+    /// The default stands for the answer of no shard.
+    type Answer: Default + Send;
+
+    /// The parts of the request that decide where it goes.
+    fn routing(&self) -> Routing<'_>;
+
+    /// Answers from those of this node's replicas that the handle has.
+    fn here<'a>(
+        self,
+        local: &'a Arc<Local>,
+        call: &'a Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+    ) -> Boxed<'a, Result<Self::Answer>>;
+
+    /// Has another node answer.
+    fn send(request: Request<Self>, line: Line) -> Sent<Self::Answer>;
+
+    /// Gives the answer of the whole collection, from those of its parts.
+    fn merge<'a>(
+        self,
+        collection: &'a CollectionHandle,
+        ask: &'a Ask<'a, Self>,
+    ) -> Boxed<'a, Result<Self::Answer>>;
+
+    /// The parts of an answer that routing fills in.
+    fn fields(answer: &mut Self::Answer) -> Fields<'_>;
 }
 
 /// RPCs of one kind are routed alike.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Kind {
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) enum Kind {
     /// Spread over the replicas, and hedged.
     Search,
     /// The same. Its times are kept apart, because batches take longer.
@@ -40,6 +55,7 @@ pub(super) enum Kind {
     /// Spread like a search.
     Explain,
     /// Read from this node's replicas where it has some.
+    #[default]
     Rows,
     /// The same, without the default timeout.
     Export,
@@ -51,7 +67,8 @@ pub(super) enum Kind {
 
 /// The parts of a request that decide where it goes.
 #[derive(Default)]
-pub(super) struct Target<'a> {
+pub(crate) struct Routing<'a> {
+    pub(super) kind: Kind,
     pub(super) database: &'a str,
     pub(super) name: &'a str,
     pub(super) options: Option<&'a v1::ReadOptions>,
@@ -73,7 +90,7 @@ pub(super) struct Target<'a> {
 }
 
 /// The parts of an answer that routing fills in.
-pub(super) enum Fields<'a> {
+pub(crate) enum Fields<'a> {
     Rows(RowFields<'a>),
     Search(RowFields<'a>, &'a mut v1::SearchReport),
     Plan(&'a mut v1::ExplainResponse),
@@ -85,13 +102,13 @@ pub(super) enum Fields<'a> {
 }
 
 /// The fields that all answers with rows have.
-pub(super) struct RowFields<'a> {
+pub(crate) struct RowFields<'a> {
     pub(super) read_at: &'a mut Vec<v1::Position>,
     pub(super) missing_rows: &'a mut Vec<String>,
 }
 
 /// The way to another node.
-pub(super) struct Line {
+pub(crate) struct Line {
     pub(super) node: NodeId,
     pub(super) channel: Channel,
     /// The limit of an answer.
