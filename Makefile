@@ -21,7 +21,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -132,6 +132,10 @@ else
 	cargo build --release --workspace --bins --locked
 	$(VICINAL) demo $(DEMO_FLAGS)
 endif
+
+docs: ## Builds the manual as a site with search, and checks its links (Zensical from PyPI)
+	@deploy/python-env.sh python-docs deploy/docs/requirements.txt >/dev/null
+	$(TARGET_DIR)/python-docs/bin/python deploy/docs/build.py $(TARGET_DIR)/docs
 
 fmt: ## Formats all code
 	cargo fmt --all
