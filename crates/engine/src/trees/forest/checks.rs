@@ -12,10 +12,11 @@ pub(super) fn check_common(schema: &Schema, common: &Search, trees: &[Stage]) ->
     check_window(common)?;
     Wanted::new(schema, &common.columns)?;
     let are_dense = trees.iter().all(|top| matches!(top.kind, StageKind::Dense(..)));
-    if common.inner_radius.is_some() && !are_dense || !common.only_groups.is_empty() {
-        return Err(Error::invalid(
-            "inner_radius needs a dense vector as the top stage, and only_groups in place of the tree; use offset or a filter",
-        ));
+    if common.inner_radius.is_some() && !are_dense {
+        return Err(Error::invalid("inner_radius needs a dense top stage; use offset or a filter"));
+    }
+    if !common.only_groups.is_empty() {
+        return Err(Error::invalid("only_groups does not go with a tree; use a filter"));
     }
     if !(1..=QUERIES_MAX).contains(&trees.len()) {
         return Err(Error::invalid(format!(

@@ -1,6 +1,5 @@
 //! Tests the promised recall of searches that need more rows than first planned.
 
-use crate::blocking::Blocking as _;
 use crate::fixture::{hit_ids, search, vector};
 use crate::searches::explain::{two_segments, two_segments_with};
 use std::collections::BTreeSet;
