@@ -4138,7 +4138,7 @@ export type vicinal_v1_SearchRequest = {
   onlyGroups?: vicinal_v1_GroupKeys | undefined;
   options?: vicinal_v1_ReadOptions | undefined;
   params?: vicinal_v1_SearchParams | undefined;
-  /** A tree of stages, in place of `vector` and `vector_column`. `filter` holds for all its stages, `params` for those without their own, and `radius` for the top one. `cursor` needs a single stage. `inner_radius` and `only_groups` are refused. */
+  /** A tree of stages, in place of `vector` and `vector_column`. `filter` holds for all its stages, `params` for those without their own, and `radius` for the top one. `cursor` needs a single stage, and `inner_radius` a dense vector at the top. `only_groups` is refused. */
   query?: vicinal_v1_Query | undefined;
   /** Outer bound on scores. With L2 (squared distances), Hamming and Jaccard, only rows that score below it are returned. With inner product and cosine, only rows that score above it. k still limits their number. Default: no bound. */
   radius?: number | undefined;
