@@ -16,13 +16,14 @@ use crate::request::{QueryHits, SearchReport};
 pub(crate) struct DenseStage(Plan, u64);
 
 impl Request {
-    /// About its time if all rows pass.
+    /// About its time on a search thread if all rows pass. It waits for the store elsewhere.
     pub(crate) fn unfiltered_nanos(&self) -> u64 {
         let segments = self.view.segments.iter().filter(|of| of.has_vectors(self.column));
         let plans = segments.map(|of| {
             SegmentPlan::new(&self.candidates(of, &Passing::live(of)).best(), Passing::default())
         });
-        plans.map(|plan| plan.nanos).sum()
+        let has_far = self.view.has_far();
+        plans.map(|plan| if has_far { plan.computing_nanos } else { plan.nanos }).sum()
     }
 }
 

@@ -156,7 +156,7 @@ fn while_the_store_hangs_near_searches_and_hits_of_l2_get_through() {
 
 #[test]
 fn costly_far_trees_wait_in_the_search_queue_and_hold_up_no_near_search() {
-    let twins = Twins::new();
+    let (twins, pause) = (Twins::new(), Arc::new(std::sync::Mutex::new(())));
     let start = |twins: &Twins, name: &str| {
         let tree = |number| {
             Stage::new(
@@ -170,8 +170,9 @@ fn costly_far_trees_wait_in_the_search_queue_and_hold_up_no_near_search() {
             highlight: false,
             explain: None,
         };
-        let (sender, receiver) = mpsc::channel();
+        let ((sender, receiver), pause) = (mpsc::channel(), Arc::clone(&pause));
         let done = Box::new(move |answer: vicinal_types::Result<_>| {
+            drop(answer.is_ok().then(|| pause.lock()));
             sender.send(answer.map(|_| std::thread::current().name().unwrap().to_owned())).unwrap();
         });
         twins.engine.collection("", name).unwrap().search_trees(search, &[], Cancel::never(), done);
@@ -183,8 +184,12 @@ fn costly_far_trees_wait_in_the_search_queue_and_hold_up_no_near_search() {
 
     let twins = twins.cold();
     twins.store.set_faults(StoreFaults { hangs: true, ..StoreFaults::default() });
+    // The only search thread pauses, so all are in its queue at once.
+    let (paused, _first) = (pause.lock(), start(&twins, "near"));
     let far = Vec::from_iter((0..16).map(|_| start(&twins, "far")));
-    assert!(start(&twins, "near").recv().unwrap().unwrap().starts_with("search"));
+    let near = start(&twins, "near");
+    drop(paused);
+    assert!(near.recv().unwrap().unwrap().starts_with("search"));
     until("waiting for the store takes no room in the queue", || {
         twins.engine.stats().admission.nanos == 0
     });

@@ -106,7 +106,7 @@ inputs:
     for (tree, reason) in [
         ("{ like: [[1, 2, 3, 4]] }", "4 dimensions"),
         ("{ vector: [[1, 2, 3], [4]] }", "one length"),
-        ("{ diverse: true }", "exactly one stage"),
+        ("{ diverse: true }", "exactly one input"),
         ("{ id: 1, method: sum }", "a stage with `like`"),
     ] {
         desk.put("t.yaml", tree).refuses("search -c c --query t.yaml", reason);
