@@ -34,18 +34,20 @@ SETTINGS = {
 
 class Server(NamedTuple):
     process: int
+    address: str
     requests: dict[str, Callable[[], object]]
 
     def cpu_us(self, request: str) -> float:
         """Returns the CPU time that all threads of the server spend on one request."""
-        before = self._cpu_ns()
+        before = cpu_ns(self.process)
         for _ in range(TIMED_REQUESTS):
             self.requests[request]()
-        return (self._cpu_ns() - before) / 1e3 / TIMED_REQUESTS
+        return (cpu_ns(self.process) - before) / 1e3 / TIMED_REQUESTS
 
-    def _cpu_ns(self) -> int:
-        threads = Path(f"/proc/{self.process}/task").glob("*/schedstat")
-        return sum(int(thread.read_text().split()[0]) for thread in threads)
+
+def cpu_ns(process: int) -> int:
+    threads = Path(f"/proc/{process}/task").glob("*/schedstat")
+    return sum(int(thread.read_text().split()[0]) for thread in threads)
 
 
 @contextmanager
@@ -60,7 +62,7 @@ def serve(command: Sequence[str]) -> Generator[Server]:
                         sys.exit(f"the server did not start: {log.read_text()}")
                     time.sleep(0.02)
                 with vicinal.connect(found[1]) as db:
-                    yield Server(process.pid, requests(db))
+                    yield Server(process.pid, found[1], requests(db))
             finally:
                 process.terminate()
 
