@@ -3,7 +3,7 @@
 use prost::Message;
 use prost::bytes::{Buf as _, Bytes};
 use tonic::Status;
-use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
+use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
 /// Leaves the messages that come as bytes, and lets those that go encode themselves.
 #[derive(Debug)]
@@ -55,5 +55,10 @@ impl Decoder for Untyped {
 
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
         Ok(Some(buffer.copy_to_bytes(buffer.remaining())))
+    }
+
+    /// The buffer grows to a message at once, so tonic's 8 KiB only burden the allocator.
+    fn buffer_settings(&self) -> BufferSettings {
+        BufferSettings::new(1 << 10, 32 << 10)
     }
 }

@@ -14,7 +14,7 @@ use crate::requests::Requests;
 use crate::rpc::{Effect, Rpc};
 use crate::trace::{Trace, mixed};
 use http::header::AUTHORIZATION;
-use http::{HeaderMap, HeaderValue};
+use http::{HeaderMap, HeaderName, HeaderValue};
 use metrics::Histogram;
 use parking_lot::Mutex;
 use std::hash::{BuildHasher as _, RandomState};
@@ -29,6 +29,8 @@ use vicinal_observe::PHASE_SECONDS;
 use vicinal_transport::Remote;
 use vicinal_transport::status::code_name;
 use vicinal_types::{Clock, Phase};
+
+const TRACE_STATE: HeaderName = HeaderName::from_static("tracestate");
 
 /// Starts records and receives them at their end.
 pub struct Records {
@@ -139,7 +141,7 @@ impl Facts {
     fn of(headers: &HeaderMap) -> Self {
         let is_grpc = |kind: &HeaderValue| kind.as_bytes().starts_with(b"application/grpc");
         // W3C lets a longer one be dropped.
-        let state = headers.get("tracestate").filter(|state| state.len() <= 512);
+        let state = headers.get(TRACE_STATE).filter(|state| state.len() <= 512);
         Self {
             is_json: !headers.get(http::header::CONTENT_TYPE).is_some_and(is_grpc),
             trace_state: state.cloned().map(Box::new),

@@ -1,12 +1,14 @@
 //! The `grpc-timeout` header: a number of at most eight digits and a unit.
 
-use http::HeaderMap;
+use http::{HeaderMap, HeaderName};
 use std::time::Duration;
 use tonic::Status;
 
+const TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
+
 /// How long the caller waits, if the header says so.
 pub(crate) fn grpc_timeout(headers: &HeaderMap) -> Result<Option<Duration>, Status> {
-    let Some(value) = headers.get("grpc-timeout") else {
+    let Some(value) = headers.get(TIMEOUT) else {
         return Ok(None);
     };
     let text = value.to_str().unwrap_or_default();

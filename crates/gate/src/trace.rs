@@ -1,6 +1,8 @@
 //! A request's place in a trace, as W3C's header `traceparent` gives it.
 
-use http::HeaderMap;
+use http::{HeaderMap, HeaderName};
+
+const PARENT: HeaderName = HeaderName::from_static("traceparent");
 
 /// The trace that a request belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,7 +21,7 @@ impl Trace {
     /// Reads the header. A malformed one is ignored, as W3C asks.
     pub(crate) fn of(headers: &HeaderMap, request_id: u64) -> Self {
         let drawn = u128::from(mixed(!request_id)) << 64 | u128::from(request_id);
-        let given = headers.get("traceparent").and_then(|text| parse(text.to_str().ok()?));
+        let given = headers.get(PARENT).and_then(|text| parse(text.to_str().ok()?));
         let (id, parent, is_sampled) = given.unwrap_or((drawn, None, false));
         Self { id, parent, is_sampled, seed: request_id }
     }

@@ -1,6 +1,9 @@
 //! Log lines on standard error, for people or for machines.
 
+mod deferred;
+
 use crate::error::SetupError;
+use deferred::Deferred;
 use std::io::IsTerminal as _;
 use tracing::Subscriber;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -56,10 +59,12 @@ where
     let filtered = tracing_subscriber::registry().with(filter);
     Ok(match config.format {
         LogFormat::Text => {
-            Box::new(filtered.with(lines.with_ansi(colours == Colours::On).with_target(false)))
+            let lines = lines.with_ansi(colours == Colours::On).with_target(false);
+            Box::new(filtered.with(Deferred::new(lines)))
         }
         LogFormat::Json => {
-            Box::new(filtered.with(lines.json().flatten_event(true).with_span_list(false)))
+            let lines = lines.json().flatten_event(true).with_span_list(false);
+            Box::new(filtered.with(Deferred::new(lines)))
         }
     })
 }
@@ -101,21 +106,46 @@ mod tests {
         }
     }
 
-    /// The lines of two events inside a request and one outside.
-    fn written(level: &str, format: LogFormat) -> Vec<String> {
+    fn lines_of(level: &str, format: LogFormat, work: fn()) -> Vec<String> {
         let sink = Sink::default();
         let writer = sink.clone();
         let config = LogConfig { level: level.to_owned(), format };
         let lines = lines(&config, move || writer.clone(), Colours::Off).expect("a right filter");
-        tracing::subscriber::with_default(lines, || {
+        tracing::subscriber::with_default(lines, work);
+        let bytes = sink.0.lock().clone();
+        String::from_utf8(bytes).expect("UTF-8").lines().map(str::to_owned).collect()
+    }
+
+    /// The lines of two events inside a request and one outside.
+    fn written(level: &str, format: LogFormat) -> Vec<String> {
+        lines_of(level, format, || {
             tracing::info!("outside");
             let span = tracing::error_span!("request", request_id = "00ff", rpc = "Rows.Get");
             let _entered = span.enter();
             tracing::debug!("quiet");
             tracing::warn!(segment = 3, "inside");
-        });
-        let bytes = sink.0.lock().clone();
-        String::from_utf8(bytes).expect("UTF-8").lines().map(str::to_owned).collect()
+        })
+    }
+
+    #[test]
+    fn a_line_has_the_fields_that_its_request_has_by_then() {
+        let work = || {
+            let none = tracing::field::Empty;
+            let span = tracing::error_span!("request", id = %"0f", early = none, late = none);
+            let _entered = span.enter();
+            span.record("early", "a \"b\"");
+            tracing::info!("first");
+            span.record("late", "é");
+            tracing::info!("second");
+        };
+        let text = lines_of("info", LogFormat::Text, work);
+        assert!(text[0].ends_with(r#"request{id=0f early="a \"b\""}: first"#), "{text:?}");
+        assert!(text[1].ends_with(r#"{id=0f early="a \"b\"" late="é"}: second"#), "{text:?}");
+        let json = lines_of("info", LogFormat::Json, work);
+        let line: serde_json::Value = serde_json::from_str(&json[1]).expect("JSON");
+        let span =
+            serde_json::json!({ "name": "request", "id": "0f", "early": "a \"b\"", "late": "é" });
+        assert_eq!(line["span"], span);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 mod compression;
 mod methods;
 mod plain;
+mod reply;
 
 use crate::exchange::unimplemented;
 use compression::Unpacked;

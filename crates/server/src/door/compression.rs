@@ -6,7 +6,7 @@
 
 use super::plain::{PREFIX_BYTES, Plain, ended_early, length};
 use bytes::{BufMut as _, Bytes, BytesMut};
-use http::{HeaderMap, HeaderValue};
+use http::{HeaderMap, HeaderName, HeaderValue};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
@@ -16,8 +16,8 @@ use std::task::{Context, Poll, ready};
 use tonic::Status;
 use vicinal_gate::{Answer, Metered, Peeked};
 
-const ENCODING: &str = "grpc-encoding";
-const ACCEPT_ENCODING: &str = "grpc-accept-encoding";
+const ENCODING: HeaderName = HeaderName::from_static("grpc-encoding");
+const ACCEPT_ENCODING: HeaderName = HeaderName::from_static("grpc-accept-encoding");
 
 /// The work between two turns of other tasks, and the most that is unpacked before it is charged.
 const STEP_BYTES: usize = 64 << 10;

@@ -2,18 +2,19 @@
 //! decoding and encoding know the type of a message.
 
 use super::compression::Unpacked;
+use super::reply::{framed, reply};
 use bytes::Bytes;
 use prost::Message;
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio_stream::{Stream, StreamExt as _};
-use tonic::server::{Grpc, ServerStreamingService, UnaryService};
-use tonic::{Request, Response, Status};
+use tonic::server::{Grpc, ServerStreamingService};
+use tonic::{Request, Response, Status, Streaming};
 use vicinal_api::{Sent, Untyped};
 use vicinal_gate::{Answer, Call, Rpc, Shape, Shapes, look};
 use vicinal_service::{Answers, Boxed, Door, Handler, Service, offer_handlers};
 use vicinal_transport::status::status;
-use vicinal_types::Result;
+use vicinal_types::{Phase, Result};
 
 const HELD: &str = "tests hold the handlers against the gate's table and the descriptors";
 
@@ -26,7 +27,8 @@ pub(super) struct Methods {
 }
 
 enum Method {
-    Unary(Begin<Sent>),
+    /// Its answer is encoded.
+    Unary(Begin<Bytes>),
     Stream(Begin<Answers<Sent>>),
 }
 
@@ -34,7 +36,7 @@ enum Method {
 type Begin<A> = Box<dyn Fn(Arc<Service>, Call, Bytes) -> Begun<A> + Send + Sync>;
 type Begun<A> = Result<Boxed<'static, Result<A>>, prost::DecodeError>;
 
-/// A method, in the form that tonic calls.
+/// A method that streams, in the form that tonic calls.
 struct Errand {
     methods: Arc<Methods>,
     rpc: Rpc,
@@ -50,21 +52,37 @@ impl Methods {
 
     /// Answers a request for one of our RPCs.
     pub(super) fn answer(self: Arc<Self>, rpc: Rpc, request: http::Request<Unpacked>) -> Answer {
-        let mut grpc = Grpc::new(Untyped)
-            .max_decoding_message_size(self.message_bytes)
-            .max_encoding_message_size(self.message_bytes);
-        let errand = Errand { methods: self, rpc };
         if rpc.is_stream() {
+            let mut grpc = Grpc::new(Untyped)
+                .max_decoding_message_size(self.message_bytes)
+                .max_encoding_message_size(self.message_bytes);
+            let errand = Errand { methods: self, rpc };
             return Box::pin(async move { Ok(grpc.server_streaming(errand, request).await) });
         }
-        Box::pin(async move { Ok(grpc.unary(errand, request).await) })
+        let (http::request::Parts { mut extensions, .. }, body) = request.into_parts();
+        let bytes_max = Some(self.message_bytes);
+        let mut messages = Box::new(Streaming::new_request(Untyped, body, None, bytes_max));
+        let answer = async move {
+            // A client that hedges cancels many requests this early.
+            let missing = || Status::cancelled("the request ended before its message arrived");
+            let message = messages.message().await?.ok_or_else(missing)?;
+            messages.trailers().await?;
+            drop(messages);
+            self.run(rpc, Call::take(&mut extensions), message, |method| match method {
+                Method::Unary(begin) => Some(begin),
+                Method::Stream(_) => None,
+            })
+            .await
+        };
+        Box::pin(async move { Ok(answer.await.map_or_else(Status::into_http, reply)) })
     }
 
     /// Weighs a request, and has the half of its method that `half` picks answer it.
     async fn run<A>(
         self: Arc<Self>,
         rpc: Rpc,
-        (call, message): (Result<Call>, Bytes),
+        call: Result<Call>,
+        message: Bytes,
         half: fn(&Method) -> Option<&Begin<A>>,
     ) -> Result<A, Status> {
         let (shape, method) = self.all[rpc.number()].as_ref().expect(HELD);
@@ -89,9 +107,14 @@ impl Door for Methods {
         Q: Message + Default + 'static,
         A: Message + 'static,
     {
-        let begin = move |service, call, message: Bytes| -> Begun<Sent> {
-            let work = handler(service, call, Q::decode(message)?);
-            Ok(Box::pin(async move { work.await.map(Sent::new) }))
+        let bytes_max = self.message_bytes;
+        let begin = move |service, call: Call, message: Bytes| -> Begun<Bytes> {
+            let work = handler(service, call.clone(), Q::decode(message)?);
+            Ok(Box::pin(async move {
+                let answer = work.await?;
+                call.lap(Phase::Handler);
+                framed(&answer, bytes_max).inspect(|_| call.lap(Phase::Send))
+            }))
         };
         self.add(rpc, Method::Unary(Box::new(begin)));
     }
@@ -111,36 +134,18 @@ impl Door for Methods {
     }
 }
 
-fn opened(request: Request<Bytes>) -> (Result<Call>, Bytes) {
-    let (_, mut extensions, message) = request.into_parts();
-    (Call::take(&mut extensions), message)
-}
-
-impl UnaryService<Bytes> for Errand {
-    type Response = Sent;
-    type Future = Boxed<'static, Result<Response<Sent>, Status>>;
-
-    fn call(&mut self, request: Request<Bytes>) -> Self::Future {
-        let work =
-            Arc::clone(&self.methods).run(self.rpc, opened(request), |method| match method {
-                Method::Unary(begin) => Some(begin),
-                Method::Stream(_) => None,
-            });
-        Box::pin(async move { work.await.map(Response::new) })
-    }
-}
-
 impl ServerStreamingService<Bytes> for Errand {
     type Response = Sent;
     type ResponseStream = Pin<Box<dyn Stream<Item = Result<Sent, Status>> + Send>>;
     type Future = Boxed<'static, Result<Response<Self::ResponseStream>, Status>>;
 
     fn call(&mut self, request: Request<Bytes>) -> Self::Future {
-        let work =
-            Arc::clone(&self.methods).run(self.rpc, opened(request), |method| match method {
-                Method::Stream(begin) => Some(begin),
-                Method::Unary(_) => None,
-            });
+        let (_, mut extensions, message) = request.into_parts();
+        let call = Call::take(&mut extensions);
+        let work = Arc::clone(&self.methods).run(self.rpc, call, message, |method| match method {
+            Method::Stream(begin) => Some(begin),
+            Method::Unary(_) => None,
+        });
         // The connection polls the stream, outside the request's span.
         let span = tracing::Span::current();
         let coded =

@@ -28,7 +28,7 @@ pub(crate) fn found_out(
         missing_rows: missing,
         ..Default::default()
     };
-    Ok(Found { batch, next, plan: None })
+    Ok(Found { batch: Box::new(batch), next, plan: None })
 }
 
 fn hits_out(collection: &Collection, hits: QueryHits) -> Result<v1::Hits> {

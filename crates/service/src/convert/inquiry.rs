@@ -8,8 +8,8 @@ use vicinal_types::{Error, Result};
 /// A search for one or many queries, or the question for its plan.
 #[derive(Clone, Debug)]
 pub(crate) struct Inquiry {
-    /// One query is a batch of one.
-    pub(crate) batch: v1::SearchBatchRequest,
+    /// One query is a batch of one. Boxed, or each future on the way would copy and hold it.
+    pub(crate) batch: Box<v1::SearchBatchRequest>,
     /// Whether the caller has sent a batch.
     pub(crate) is_batch: bool,
     pub(crate) cursor: Option<Vec<u8>>,
@@ -20,7 +20,7 @@ pub(crate) struct Inquiry {
 /// The answer to an [`Inquiry`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Found {
-    pub(crate) batch: v1::SearchBatchResponse,
+    pub(crate) batch: Box<v1::SearchBatchResponse>,
     /// The cursor of the next page.
     pub(crate) next: Vec<u8>,
     /// If the search was explained, the answer is this alone.
@@ -32,13 +32,13 @@ impl Inquiry {
         Self {
             cursor: request.cursor.take(),
             is_batch: false,
-            batch: request.into_batch(),
+            batch: Box::new(request.into_batch()),
             explain: None,
         }
     }
 
     pub(crate) fn of_batch(batch: v1::SearchBatchRequest) -> Self {
-        Self { batch, is_batch: true, cursor: None, explain: None }
+        Self { batch: Box::new(batch), is_batch: true, cursor: None, explain: None }
     }
 
     pub(crate) fn of_explain(mut request: v1::ExplainRequest) -> Result<Self> {
@@ -99,22 +99,13 @@ impl Found {
         let v1::SearchResponse { hits, nearer, report, missing_rows, read_at, round, next } =
             answer;
         let results = hits.into_iter().collect();
-        Self {
-            batch: v1::SearchBatchResponse {
-                results,
-                nearer,
-                report,
-                missing_rows,
-                read_at,
-                round,
-            },
-            next,
-            plan: None,
-        }
+        let batch =
+            v1::SearchBatchResponse { results, nearer, report, missing_rows, read_at, round };
+        Self { batch: Box::new(batch), next, plan: None }
     }
 
     pub(crate) fn of_batch(batch: v1::SearchBatchResponse) -> Self {
-        Self { batch, ..Self::default() }
+        Self { batch: Box::new(batch), next: Vec::new(), plan: None }
     }
 
     pub(crate) fn of_plan(plan: v1::ExplainResponse) -> Self {
@@ -123,7 +114,7 @@ impl Found {
 
     pub(crate) fn into_search(self) -> Result<v1::SearchResponse> {
         let v1::SearchBatchResponse { mut results, nearer, report, missing_rows, read_at, round } =
-            self.batch;
+            *self.batch;
         // The reply to a round may have no hits.
         if results.len() != 1 && round.is_empty() {
             return Err(Error::internal(format!("one query got {} answers", results.len())));

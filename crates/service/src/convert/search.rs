@@ -50,7 +50,7 @@ pub(crate) fn search_in(collection: &Collection, inquiry: Inquiry) -> Result<Ask
         let (highlight, round) = (batch.highlight, std::mem::take(&mut batch.round));
         let common = Search {
             cursor,
-            ..common_in(batch, VectorInput::Floats(Vec::new()), Effort::DEFAULT)?
+            ..common_in(*batch, VectorInput::Floats(Vec::new()), Effort::DEFAULT)?
         };
         return Ok(Asked::Trees(TreeSearch { trees, common, highlight, explain }, round));
     }
@@ -62,7 +62,7 @@ pub(crate) fn search_in(collection: &Collection, inquiry: Inquiry) -> Result<Ask
         (None, false) => return Err(Error::invalid("there is no query; set `vector`")),
         (None, true) => return Err(Error::invalid("there are no queries; set `vectors`")),
     };
-    let mut search = common_in(batch, queries, target.default_effort(collection))?;
+    let mut search = common_in(*batch, queries, target.default_effort(collection))?;
     (search.vector_column, search.cursor) = (target.column.to_owned(), cursor);
     Ok(Asked::Vectors(search, explain))
 }

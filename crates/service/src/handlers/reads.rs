@@ -32,7 +32,7 @@ impl Service {
         call: &Call,
         request: v1::SearchBatchRequest,
     ) -> Result<v1::SearchBatchResponse> {
-        self.local.fits(self.inquire(call, Inquiry::of_batch(request)).await?.batch)
+        self.local.fits(*self.inquire(call, Inquiry::of_batch(request)).await?.batch)
     }
 
     pub(crate) async fn explain(

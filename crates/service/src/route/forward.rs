@@ -163,7 +163,7 @@ pub(super) async fn search(
             .await?
             .map(Found::of_plan)
     } else if request.get_ref().is_batch {
-        unary(line, "/vicinal.v1.Search/SearchBatch", request.map(|inquiry| inquiry.batch))
+        unary(line, "/vicinal.v1.Search/SearchBatch", request.map(|inquiry| *inquiry.batch))
             .await?
             .map(Found::of_batch)
     } else {

@@ -84,7 +84,7 @@ fn with_columns(
     rounds: &[Vec<Found>],
 ) -> Result<Found> {
     let mut all = convert::trees_out(collection, ranked, Duration::ZERO)?;
-    let answers = rounds.iter().flatten().map(|found| &found.batch);
+    let answers = rounds.iter().flatten().map(|found| &*found.batch);
     all.batch.report = rounds.iter().map(|parts| report(parts)).reduce(both_rounds);
     all.batch.missing_rows = lines(answers.clone().map(|answer| &answer.missing_rows));
     for (at, hits) in all.batch.results.iter_mut().enumerate() {
