@@ -31,6 +31,9 @@ server:
   # is checked again. Requests in flight finish. At most 86,400,000.
   # 0: never, but after a minute for a connection with a certificate on the HTTP port.
   connection_age_ms: 0
+  # Whether the Rust and Python clients and other nodes may send many calls on one gRPC stream.
+  # Turn it off behind a proxy that balances or checks each request.
+  multiplex: true
   # TLS. The files are PEM. They are read again every 10 seconds and on SIGHUP.
   # A path may start with $CREDENTIALS_DIRECTORY, which systemd sets.
   tls:

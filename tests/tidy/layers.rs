@@ -14,6 +14,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("api", &["types"]),
     ("forms", &["types", "api"]),
     ("balance", &[]),
+    ("multiplex", &[]),
     ("distance", &["types"]),
     ("storage", &["types"]),
     ("exec", &["types"]),
@@ -54,7 +55,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("config", &["access", "storage", "types"]),
     ("models", &["access", "config", "types"]),
     ("observe", &["config", "distance", "types"]),
-    ("transport", &["access", "api", "config", "engine", "storage", "types"]),
+    ("transport", &["access", "api", "config", "engine", "multiplex", "storage", "types"]),
     (
         "gate",
         &[
@@ -63,13 +64,14 @@ const LAYERS: &[(&str, &[&str])] = &[
             "config",
             "engine",
             "filter",
+            "multiplex",
             "observe",
             "storage",
             "transport",
             "types",
         ],
     ),
-    ("snapshots", &["config", "engine", "storage", "store", "types"]),
+    ("snapshots", &["config", "engine", "observe", "storage", "store", "types"]),
     (
         "service",
         &[
@@ -81,6 +83,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "filter",
             "gate",
             "models",
+            "multiplex",
             "observe",
             "projection",
             "snapshots",
@@ -90,7 +93,18 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     (
         "http",
-        &["access", "api", "config", "filter", "forms", "gate", "service", "transport", "types"],
+        &[
+            "access",
+            "api",
+            "config",
+            "filter",
+            "forms",
+            "gate",
+            "observe",
+            "service",
+            "transport",
+            "types",
+        ],
     ),
     ("milvus", &["access", "api", "config", "gate", "service", "text", "transport", "types"]),
     (
@@ -106,6 +120,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "http",
             "index",
             "milvus",
+            "multiplex",
             "observe",
             "service",
             "snapshots",
@@ -116,7 +131,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("gpu", &["types", "distance", "storage", "index"]),
-    ("client", &["api", "types", "balance"]),
+    ("client", &["api", "types", "balance", "multiplex"]),
     ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
     ("terminal", &["types", "api", "forms", "filter", "config", "client", "files"]),
@@ -167,8 +182,9 @@ const TESTS: &str = "vicinal-tests";
 const WIRE: [&str; 4] = ["prost", "protobuf", "protox", "tonic"];
 
 /// Our crates that may use the protobuf crates.
-const WIRE_HOMES: [&str; 10] = [
+const WIRE_HOMES: [&str; 11] = [
     "api",
+    "multiplex",
     "client",
     "python",
     "released",

@@ -11,6 +11,7 @@ const ASYNC_HOMES: &[&str] = &[
     "crates/api/",
     "crates/client/",
     "crates/models/",
+    "crates/multiplex/",
     "crates/observe/",
     "crates/transport/",
     "crates/gate/",

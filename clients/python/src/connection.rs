@@ -59,6 +59,7 @@ pub(crate) struct Settings {
     compress: bool,
     connections: usize,
     keep_alive: Option<f64>,
+    multiplex: bool,
 }
 
 /// A text without `Debug`, so that it cannot be printed by accident.
@@ -99,7 +100,9 @@ pub(crate) fn connect(
     let timeout = duration("timeout", settings.timeout)?;
     let retry = Retry { retries: settings.retries, ..Retry::default() };
     let builder = Client::builder().database(&settings.database).timeout(timeout).retry(retry);
-    let builder = builder.keep_alive(duration("keep_alive", settings.keep_alive)?);
+    let builder = builder
+        .keep_alive(duration("keep_alive", settings.keep_alive)?)
+        .multiplex(settings.multiplex);
     let mut builder = for_cluster(builder.connections(settings.connections), &settings);
     if settings.compress {
         builder = builder.compress();

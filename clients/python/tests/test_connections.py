@@ -67,6 +67,18 @@ def test_all_connections_of_a_pool_get_calls(db: vicinal.Database) -> None:
         vicinal.connect(db.address, keep_alive=0)
 
 
+def test_small_calls_share_a_stream_unless_that_is_turned_off(db: vicinal.Database) -> None:
+    db.create("points", vector=vicinal.Vector(1, "l2")).insert([[0], [5]], ids=[1, 2])
+
+    def bytes_received(multiplex: bool) -> int:
+        with proxy(db.address) as (address, traffic), vicinal.connect(address, multiplex=multiplex) as far:
+            assert all(list(far["points"].search([4], k=1).ids) == [2] for _ in range(200))
+            return traffic[0][1]
+
+    # Each plain answer has two more frames of 9 bytes, and the id of its request.
+    assert bytes_received(False) - bytes_received(True) > 100 * 2 * 9
+
+
 def test_an_idle_connection_sends_pings(db: vicinal.Database) -> None:
     with proxy(db.address) as (address, traffic), vicinal.connect(address, keep_alive=0.01) as far:
         far.list()

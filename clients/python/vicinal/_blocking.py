@@ -252,6 +252,7 @@ def connect(
     compress: compress long requests and answers by zstd. It pays for texts on a slow network.
     connections: how many connections to each address take the calls in turn, by default 1.
     keep_alive: seconds of silence after which a connection sends a ping, by default 20. None is never.
+    multiplex: whether small calls share one gRPC stream, by default True.
 
     For a cluster, give a list of addresses, or separate them by commas.
 

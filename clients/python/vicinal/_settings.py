@@ -37,6 +37,7 @@ class Settings(NamedTuple):
     compress: bool
     connections: int
     keep_alive: float | None
+    multiplex: bool
 
     def __repr__(self) -> str:
         """Leaves out the secrets."""
@@ -120,6 +121,7 @@ def resolve(
         compress=options.get("compress", False),
         connections=connections,
         keep_alive=keep_alive,
+        multiplex=options.get("multiplex", True),
     )
 
 

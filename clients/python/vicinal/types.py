@@ -57,6 +57,7 @@ class ConnectOptions(TypedDict, total=False):
     compress: bool
     connections: int
     keep_alive: float | None
+    multiplex: bool
 
 
 class SearchOptions(TypedDict, total=False):

@@ -100,6 +100,7 @@ impl Client {
                 connections: 1,
                 ping_pause: Some(PING_PAUSE),
                 compresses: false,
+                multiplexes: true,
             },
             routing: Routing::default(),
             consistency: proto::Consistency::Unspecified,

@@ -20,6 +20,7 @@ use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status};
 use tonic_health::pb::health_client::HealthClient;
 use vicinal_api::{Sent, Untyped};
+use vicinal_multiplex::Multiplexed;
 use wire::Wire;
 
 /// Bytes in flight on a stream before the receiver has to confirm: a batch of
@@ -66,6 +67,7 @@ pub(crate) struct LinkOptions {
     pub(crate) connections: usize,
     pub(crate) ping_pause: Option<Duration>,
     pub(crate) compresses: bool,
+    pub(crate) multiplexes: bool,
 }
 
 impl LinkOptions {
@@ -96,6 +98,8 @@ impl LinkOptions {
 
     fn link(&self, channels: Vec<tonic::transport::Channel>, authorization: Authorization) -> Link {
         let Self { message_bytes, compresses, .. } = *self;
+        let wrap = if self.multiplexes { Multiplexed::new } else { Multiplexed::never };
+        let channels = channels.into_iter().map(wrap).collect();
         let wire = if compresses { Wire::new(channels).compressing() } else { Wire::new(channels) };
         let channel = InterceptedService::new(wire, authorization);
         let (key_source, knows_ranking) = (self.credentials.source.clone(), Arc::default());
@@ -179,7 +183,7 @@ impl Link {
         if self.compresses {
             stub = stub.accept_compressed(CompressionEncoding::Zstd);
         }
-        stub.ready().await.map_err(|error| Status::from_error(error.into()))?;
+        stub.ready().await.map_err(Status::from_error)?;
         Ok(stub)
     }
 

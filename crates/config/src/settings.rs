@@ -120,6 +120,8 @@ pub struct ServerConfig {
     pub shutdown_grace_ms: u64,
     /// The age at which a connection is asked to leave; 0: never.
     pub connection_age_ms: u64,
+    /// Whether clients and other nodes may send many calls on one stream.
+    pub multiplex: bool,
     /// The TLS of the gRPC port.
     pub tls: TlsConfig,
 }
@@ -296,6 +298,7 @@ impl Default for ServerConfig {
             keepalive_timeout_ms: 20_000,
             shutdown_grace_ms: 30_000,
             connection_age_ms: 0,
+            multiplex: true,
             tls: TlsConfig::default(),
         }
     }

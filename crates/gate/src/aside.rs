@@ -14,7 +14,7 @@ use std::task::{Poll, ready};
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, block_in_place};
-use tracing::Instrument as _;
+use vicinal_observe::Tag;
 use vicinal_types::Stopped;
 
 /// Converting so many bytes takes about a millisecond.
@@ -50,7 +50,7 @@ impl Aside {
         };
         // The set aborts its task when it is dropped.
         let (_waiting, mut task) = (Waiting(watch), JoinSet::new());
-        task.spawn(run_aside(Arc::clone(&self.0), Arc::clone(watch), work).in_current_span());
+        task.spawn(Tag::current().scope(run_aside(Arc::clone(&self.0), Arc::clone(watch), work)));
         task.join_next().await.and_then(Result::ok).unwrap_or(Err(Stopped::Cancelled))
     }
 }

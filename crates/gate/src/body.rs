@@ -127,7 +127,8 @@ impl Charge {
         taken
     }
 
-    fn take(&self, bytes: usize) -> Result<(), Error> {
+    /// Charges bytes that have arrived.
+    pub(crate) fn take(&self, bytes: usize) -> Result<(), Error> {
         let Budget { bytes_max: max, shared_bytes_max: shared_max, .. } = *self.budget;
         let before = self.budget.bytes.fetch_add(bytes, Ordering::Relaxed);
         let own = self.bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
@@ -285,6 +286,14 @@ impl<T> AsRef<[u8]> for HeldBytes<T> {
     }
 }
 
+/// The same bytes. If they are many, they keep a clone of `kept` alive.
+pub(crate) fn holding<T: Clone + Send + 'static>(bytes: Bytes, kept: &T) -> Bytes {
+    if bytes.len() < HELD_BYTES_MIN {
+        return bytes;
+    }
+    Bytes::from_owner(HeldBytes { bytes, _kept: kept.clone() })
+}
+
 impl<T> Held<T> {
     /// Keeps `kept` as long as `body`.
     pub(crate) fn new(body: tonic::body::Body, kept: T, stream: Option<Arc<Record>>) -> Self {
@@ -306,12 +315,7 @@ impl<T: Unpin + Clone + Send + 'static> Body for Held<T> {
         {
             drop(record.conclude(status.code()));
         }
-        let hold = |bytes: Bytes| {
-            if bytes.len() < HELD_BYTES_MIN {
-                return bytes;
-            }
-            Bytes::from_owner(HeldBytes { bytes, _kept: self.kept.clone() })
-        };
+        let hold = |bytes| holding(bytes, &self.kept);
         Poll::Ready(frame.map(|frame| frame.map(|frame| frame.map_data(hold))))
     }
 

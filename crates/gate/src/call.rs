@@ -19,6 +19,7 @@ use vicinal_access::{Object, Principal, Right, Scope};
 use vicinal_api::v1;
 use vicinal_engine::{AnswerMemory, CollectionHandle, Engine, KeyQuota, Terms};
 use vicinal_filter::RowFilter;
+use vicinal_observe::Tag;
 use vicinal_types::{Cancel, Clock, Error, NodeId, Phase, Result, ShardId, check_object_name};
 
 /// The requests to other nodes that a record keeps. A read that waits for a leader makes many.
@@ -59,14 +60,18 @@ impl Call {
     /// [`Internal`](vicinal_types::ErrorKind::Internal) if it did not come through the gate.
     pub fn take(extensions: &mut http::Extensions) -> Result<Self> {
         let context = extensions.remove::<Arc<Context>>();
-        let context = context.ok_or_else(|| Error::internal("a request came past the gate"))?;
+        context.map(Self::received).ok_or_else(|| Error::internal("a request came past the gate"))
+    }
+
+    /// The call of a request whose message has arrived.
+    pub(crate) fn received(context: Arc<Context>) -> Self {
         let bytes = context.charge.bytes();
         if let (Some(key), None) = (&context.key, &context.record.forwarded) {
             key.charge_bytes(bytes);
         }
         context.record.facts.lock().bytes = bytes;
         context.record.journal.lap(Phase::Receive);
-        Ok(Self { rpc: context.record.rpc, context })
+        Self { rpc: context.record.rpc, context }
     }
 
     /// The same request with the right of another RPC, for a door that answers it by that RPC's
@@ -102,7 +107,7 @@ impl Call {
             found.admit(self.context.charge.bytes())?;
         }
         record.collection.get_or_init(|| {
-            tracing::Span::current().record("collection", found.spec.name.as_str());
+            Tag::note_collection(&found.spec.name);
             Arc::clone(found.info())
         });
         Ok(found)

@@ -11,11 +11,8 @@ mod likeness;
 #[cfg(test)]
 mod tests;
 
-use crate::peeked::Peeked;
 use crate::rpc::Rpc;
-use bytes::Bytes;
 use http::HeaderMap;
-use http_body::Body;
 use likeness::Likeness;
 use metrics::Counter;
 use parking_lot::Mutex;
@@ -90,18 +87,19 @@ impl Floods {
     }
 
     /// Lets a request in, unless its flood is at its limit. Reads that other nodes forward always pass.
-    pub(crate) fn enter<B: Body<Data = Bytes> + Unpin>(
+    /// So does one whose `message` is not here as a whole.
+    pub(crate) fn enter<'a>(
         &self,
         rpc: Rpc,
         remote: &Remote,
         headers: &HeaderMap,
-        body: &mut Peeked<B>,
+        message: impl FnOnce() -> Option<&'a [u8]>,
     ) -> Result<Member<'_>, Arc<Refusal>> {
         let is_watched = self.is_alert.load(Ordering::Relaxed)
             && self.likeness.knows(rpc)
             && remote.node.is_none();
-        let body = if is_watched { body.peek() } else { None };
-        let likeness = body.and_then(|body| self.likeness.of(rpc, remote, headers, body));
+        let message = is_watched.then(message).flatten();
+        let likeness = message.and_then(|message| self.likeness.of(rpc, remote, headers, message));
         if let Some(likeness) = likeness {
             let (now, mut state) = (self.clock.now(), self.state.lock());
             if now > state.swept_at + KEPT_FOR {

@@ -5,6 +5,9 @@
 //! continue.
 
 mod meant;
+mod short;
+
+pub use short::{Outcome, ShortRequest};
 
 use crate::aside::Aside;
 use crate::auth::Auth;
@@ -12,40 +15,43 @@ use crate::belonging::Belonging;
 use crate::body::{Budget, Charge, Held, Metered, RETRY_AFTER, Response};
 use crate::call::Context;
 use crate::ended::{WORK, micros, phases_out, plan_out};
-use crate::floods::{Floods, Refusal};
+use crate::floods::{Floods, Member, Refusal};
 use crate::forward_header::TOOK_US;
 use crate::peeked::Peeked;
 use crate::record::{Record, Views};
 use crate::rpc::{Requirement, Rpc};
-use crate::timeout;
 use crate::turns::Turns;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
-use http::HeaderValue;
 use http::header::{AUTHORIZATION, HeaderName};
+use http::{HeaderMap, HeaderValue};
 use http_body::Body;
 use prost::Message as _;
 use std::any::Any;
 use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock};
 use std::task::{self, Poll};
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::codegen::{BoxFuture, StdError};
 use tonic::{Code, Status};
-use tracing::{Instrument as _, field};
 use vicinal_api::v1;
 use vicinal_config::Config;
-use vicinal_engine::{Engine, OVERLOADED};
+use vicinal_engine::{Engine, KeyQuota, OVERLOADED};
+use vicinal_multiplex::{grpc_timeout, whole_message};
+use vicinal_observe::Tag;
 use vicinal_transport::Remote;
 use vicinal_transport::status::{code_name, corrected, error_of, is_ours, panic_text, status};
 use vicinal_types::{Error, ErrorKind, Phase, SystemClock};
 
 /// A response that holds its request's in-flight slot until it is sent.
-pub type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
+pub type HeldResponse = http::Response<HeldBody>;
+
+/// Its body.
+pub type HeldBody = Held<Option<Arc<Context>>>;
 
 /// A handler's response, once it is made. A failure has its `Status` in the extensions.
 pub type Answer = BoxFuture<Response, Infallible>;
@@ -58,6 +64,13 @@ const SPARE_PLACES: usize = 64;
 
 /// The response header with the request id.
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+
+/// The end of a handler: an answer or a failure.
+trait Verdict: Sized {
+    fn failure(&self) -> Option<&Status>;
+
+    fn failed(status: Status) -> Self;
+}
 
 /// The gate in front of all services.
 pub struct Gate {
@@ -125,28 +138,50 @@ impl Gate {
     pub async fn answer_grpc<B: Body<Data = Bytes, Error: Into<StdError> + Unpin> + Unpin>(
         &self,
         rpc: Rpc,
-        request: http::Request<B>,
+        request: http::Request<Peeked<B>>,
         remote: Arc<Remote>,
         handle: impl FnOnce(http::Request<Metered<Peeked<B>>>) -> Answer,
     ) -> HeldResponse {
-        let (head, mut body) = request.map(Peeked::new).into_parts();
-        let entered =
-            self.floods.as_ref().map(|of| of.enter(rpc, &remote, &head.headers, &mut body));
-        let member = match entered.transpose() {
+        let (head, mut body) = request.into_parts();
+        let peeked = &mut body;
+        let member = match self
+            .enter_flood(rpc, &remote, &head.headers, move || whole_message({ peeked }.peek()?))
+        {
             Ok(member) => member,
-            Err(refusal) => return self.turn_away(rpc, &remote, &refusal),
+            Err(refusal) => return turned_away(&refusal),
         };
         let request = http::Request::from_parts(head, body);
         // Boxed, so that a refusal does not copy its kilobytes.
         let response = Box::pin(self.answer(rpc, request, remote, handle)).await;
-        match (member, response.extensions().get::<Status>()) {
+        self.leave_flood(member, rpc, response.extensions().get());
+        response
+    }
+
+    /// Counts a request among those that are like it, or as refused.
+    fn enter_flood<'a>(
+        &self,
+        rpc: Rpc,
+        remote: &Remote,
+        headers: &HeaderMap,
+        message: impl FnOnce() -> Option<&'a [u8]>,
+    ) -> Result<Option<Member<'_>>, Arc<Refusal>> {
+        let entered = self.floods.as_ref().map(|of| of.enter(rpc, remote, headers, message));
+        entered.transpose().inspect_err(|refusal| {
+            // The same credentials were let in within the last second.
+            remote.note_caller();
+            refusal.counters.iter().for_each(|counter| counter.increment(1));
+            self.auth.records.views.note_unread(rpc);
+        })
+    }
+
+    fn leave_flood(&self, member: Option<Member<'_>>, rpc: Rpc, failure: Option<&Status>) {
+        match (member, failure) {
             (Some(member), None) => member.answered(),
             (Some(member), Some(status)) if is_shed(status) => {
                 member.refused(|| self.refusal(rpc, status));
             }
             _ => {}
         }
-        response
     }
 
     /// The answer for requests like one that a queue has refused. It is short, because it is sent twice
@@ -162,16 +197,6 @@ impl Gate {
         }
     }
 
-    fn turn_away(&self, rpc: Rpc, remote: &Remote, refusal: &Refusal) -> HeldResponse {
-        // The same credentials were let in within the last second.
-        remote.note_caller();
-        refusal.counters.iter().for_each(|counter| counter.increment(1));
-        self.auth.records.views.note_unread(rpc);
-        let mut response = http::Response::new(Held::new(tonic::body::Body::empty(), None, None));
-        response.headers_mut().clone_from(&refusal.headers);
-        response
-    }
-
     /// Lets a request in, and has `handle` answer it. Failures also become responses.
     ///
     /// `handle` decodes the message, and then takes the request's [`Call`](crate::Call) out of its
@@ -183,31 +208,41 @@ impl Gate {
         remote: Arc<Remote>,
         handle: impl FnOnce(http::Request<Metered<B>>) -> Answer,
     ) -> HeldResponse {
-        let record = Arc::new(self.auth.records.start(rpc, remote, request.headers()));
-        if rpc.has_handler() {
-            self.auth.records.views.begin(&record);
-        }
-        let digits = hex(record.id);
-        let span = tracing::error_span!(
-            "request",
-            request_id = %str::from_utf8(&digits).unwrap_or_default(),
-            rpc = rpc.name(),
-            collection = field::Empty,
-        );
-        let (mut response, context) = async {
+        let record = self.begin(rpc, remote, request.headers());
+        let passing = pin!(async {
             let admitted = self.admit(&record, request).await;
             record.journal.lap(Phase::Admission);
             let (response, context) = match admitted {
                 Ok((request, context)) => {
-                    (self.guarded(&context.charge, handle(request)).await, Some(context))
+                    let answer =
+                        self.guarded(&context.charge, handle(request), |Ok(response)| response);
+                    (answer.await, Some(context))
                 }
                 Err(status) => (status.into_http(), None),
             };
             (self.conclude(&record, response).await, context)
+        });
+        let (response, context) = Tag::new(record.id, rpc.name()).scope(passing).await;
+        self.send(Arc::clone(&record), response, context)
+    }
+
+    fn begin(&self, rpc: Rpc, remote: Arc<Remote>, headers: &HeaderMap) -> Arc<Record> {
+        let record = Arc::new(self.auth.records.start(rpc, remote, headers));
+        if rpc.has_handler() {
+            self.auth.records.views.begin(&record);
         }
-        .instrument(span)
-        .await;
-        if let Ok(mut id) = HeaderValue::from_bytes(&digits) {
+        record
+    }
+
+    /// Gives a response the gate's headers, and has it hold the request's place.
+    fn send(
+        &self,
+        record: Arc<Record>,
+        mut response: Response,
+        context: Option<Arc<Context>>,
+    ) -> HeldResponse {
+        let rpc = record.rpc;
+        if let Ok(mut id) = HeaderValue::from_bytes(&hex(record.id)) {
             // It never comes again, so it stays out of the tables of HPACK.
             id.set_sensitive(true);
             response.headers_mut().insert(REQUEST_ID, id);
@@ -224,7 +259,7 @@ impl Gate {
     }
 
     /// Tells the node that forwarded a read where its time went.
-    fn tell_work(&self, record: &Record, headers: &mut http::HeaderMap) {
+    fn tell_work(&self, record: &Record, headers: &mut HeaderMap) {
         let (journal, took) = (&record.journal, record.journal.total());
         let is_notable = self.auth.records.views.is_notable(took) || record.trace.is_sampled;
         let plan = if is_notable { journal.read(plan_out) } else { Vec::new() };
@@ -248,41 +283,57 @@ impl Gate {
                 "there is no such service or method; reflection lists those there are",
             ));
         }
-        let admitted = match self.belonging.check(request.headers()) {
-            Ok(()) => self.auth.admit(record, request.headers()).await,
-            Err(error) => Err(error),
-        };
-        let key = match admitted {
+        let key = match self.check_caller(record, request.headers()).await {
             Ok(key) => key,
             Err(error) => return Err(refuse(record, request.into_body(), &error).await),
         };
         request.headers_mut().remove(AUTHORIZATION);
+        let context = self.context(record, key, request.headers())?;
+        let is_one_message = rpc.has_handler() || rpc.requirement() == Requirement::Nothing;
+        let within = is_one_message.then_some(self.limits.receive_timeout);
+        let mut request =
+            request.map(|body| Metered::new(body, Arc::clone(&context.charge), within));
+        request.extensions_mut().insert(Arc::clone(&context));
+        Ok((request, context))
+    }
+
+    async fn check_caller(
+        &self,
+        record: &Record,
+        headers: &HeaderMap,
+    ) -> Result<Option<KeyQuota>, Error> {
+        self.belonging.check(headers)?;
+        self.auth.admit(record, headers).await
+    }
+
+    /// Gives the request of a known caller its place, its deadline and its share of the budget.
+    fn context(
+        &self,
+        record: &Arc<Record>,
+        key: Option<KeyQuota>,
+        headers: &HeaderMap,
+    ) -> Result<Arc<Context>, Status> {
+        let rpc = record.rpc;
         if rpc.requirement() != Requirement::Nothing {
             record.remote.note_caller();
         }
         let permit = self.place(record)?;
-        let timeout = timeout::grpc_timeout(request.headers())?;
+        let timeout = grpc_timeout(headers)?;
         let budget = if rpc.requirement() == Requirement::Nothing {
             Arc::new(Budget::new(HEALTH_BYTES_MAX))
         } else {
             Arc::clone(&self.budget)
         };
-        let charge = Arc::new(Charge::new(budget));
-        let context = Arc::new(Context {
+        Ok(Arc::new(Context {
             record: Arc::clone(record),
             timeout,
             key,
-            charge: Arc::clone(&charge),
+            charge: Arc::new(Charge::new(budget)),
             answer: OnceLock::new(),
             renewed: OnceLock::new(),
             turns: Arc::clone(&self.turns),
             _permit: permit,
-        });
-        let is_one_message = rpc.has_handler() || rpc.requirement() == Requirement::Nothing;
-        let within = is_one_message.then_some(self.limits.receive_timeout);
-        let mut request = request.map(|body| Metered::new(body, charge, within));
-        request.extensions_mut().insert(Arc::clone(&context));
-        Ok((request, context))
+        }))
     }
 
     /// Takes a place among the requests in flight, if this one needs any.
@@ -309,11 +360,9 @@ impl Gate {
     }
 
     /// Audits, counts and logs an answer.
-    async fn conclude(&self, record: &Record, response: Response) -> Response {
-        // tonic leaves the status of a failed call in the extensions. So does a door that answers
-        // failures within its messages.
-        let code = response.extensions().get::<Status>().map_or(Code::Ok, Status::code);
-        if response.extensions().get().is_some_and(is_shed) {
+    async fn conclude<V: Verdict>(&self, record: &Record, verdict: V) -> V {
+        let code = verdict.failure().map_or(Code::Ok, Status::code);
+        if verdict.failure().is_some_and(is_shed) {
             record.facts.lock().is_shed = true;
         }
         let goes_on = code == Code::Ok && record.rpc.is_stream();
@@ -325,35 +374,40 @@ impl Gate {
             written.await;
         }
         record.journal.lap(Phase::Handler);
-        self.count(record, response.extensions().get());
+        self.count(record, verdict.failure());
         if code == Code::DataLoss && record.rpc.is_ours() && record.facts.lock().has_row_rule {
             // The full message names the counts and ids of the damaged rows.
-            return Status::data_loss("the collection is damaged; ask an admin").into_http();
+            return V::failed(Status::data_loss("the collection is damaged; ask an admin"));
         }
-        response
+        verdict
     }
 
-    async fn guarded(&self, charge: &Charge, answer: Answer) -> Response {
-        let outcome = match self.aside.run(charge, CatchPanic(answer)).await {
-            Ok(outcome) => outcome,
-            Err(stopped) => return status(&stopped.into()).into_http(),
-        };
-        match outcome {
-            Ok(Ok(response)) => {
-                let status = response.extensions().get::<Status>();
-                let renamed =
-                    status.and_then(|status| corrected(status, self.limits.message_bytes));
-                renamed.map_or(response, Status::into_http)
+    /// Runs a handler, aside if it is long. A panic becomes a failure.
+    async fn guarded<F, V: Verdict>(
+        &self,
+        charge: &Charge,
+        work: F,
+        verdict: fn(F::Output) -> V,
+    ) -> V
+    where
+        F: Future<Output: Send> + Unpin + Send + 'static,
+    {
+        match self.aside.run(charge, CatchPanic(work)).await {
+            Ok(Ok(output)) => {
+                let verdict = verdict(output);
+                let renamed = verdict
+                    .failure()
+                    .and_then(|status| corrected(status, self.limits.message_bytes));
+                renamed.map_or(verdict, V::failed)
             }
-            Ok(Err(never)) => match never {},
-            Err(panic) => {
+            Ok(Err(panic)) => {
                 let reason = panic_text(panic.as_ref());
                 tracing::error!(reason, "a handler panicked");
-                Status::internal(
+                V::failed(Status::internal(
                     "the request met a bug in the server; report the x-request-id of this answer",
-                )
-                .into_http()
+                ))
             }
+            Err(stopped) => V::failed(status(&stopped.into())),
         }
     }
 
@@ -387,6 +441,24 @@ impl Gate {
             None => tracing::debug!(took_us, "ok"),
         }
     }
+}
+
+impl Verdict for Response {
+    /// tonic leaves the status of a failed call in the extensions. So does a door that answers
+    /// failures within its messages.
+    fn failure(&self) -> Option<&Status> {
+        self.extensions().get()
+    }
+
+    fn failed(status: Status) -> Self {
+        status.into_http()
+    }
+}
+
+fn turned_away(refusal: &Refusal) -> HeldResponse {
+    let mut response = http::Response::new(Held::new(tonic::body::Body::empty(), None, None));
+    response.headers_mut().clone_from(&refusal.headers);
+    response
 }
 
 /// Whether a request was refused because of the load.

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use http_body::{Body, Frame};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
+use vicinal_multiplex::whole_message;
 
 type Polled<B> = Option<Result<Frame<Bytes>, <B as Body>::Error>>;
 
@@ -14,7 +15,8 @@ pub struct Peeked<B: Body> {
 }
 
 impl<B: Body<Data = Bytes> + Unpin> Peeked<B> {
-    pub(crate) fn new(rest: B) -> Self {
+    /// One that nobody has looked at.
+    pub fn new(rest: B) -> Self {
         Self { first: Poll::Pending, rest }
     }
 
@@ -26,6 +28,12 @@ impl<B: Body<Data = Bytes> + Unpin> Peeked<B> {
         }
         let Poll::Ready(Some(Ok(frame))) = &self.first else { return None };
         frame.data_ref().map(|bytes| &bytes[..])
+    }
+
+    /// The only message of a gRPC request, if all is here already and not compressed.
+    pub fn only_message(&mut self) -> Option<&[u8]> {
+        self.peek()?;
+        self.rest.is_end_stream().then(|| self.peek()).flatten().and_then(whole_message)
     }
 }
 

@@ -15,7 +15,6 @@ use crate::rpc::{Effect, Rpc};
 use crate::trace::{Trace, mixed};
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderName, HeaderValue};
-use metrics::Histogram;
 use parking_lot::Mutex;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -25,10 +24,10 @@ use vicinal_access::{AuditEntry, Caller, Object, Principal, Right, Scope};
 use vicinal_api::v1;
 use vicinal_config::{AuditUse, Config};
 use vicinal_engine::{Collection, Journal, SearchReport};
-use vicinal_observe::PHASE_SECONDS;
 use vicinal_transport::Remote;
 use vicinal_transport::status::code_name;
 use vicinal_types::{Clock, Phase};
+use views::Listed;
 
 const TRACE_STATE: HeaderName = HeaderName::from_static("tracestate");
 
@@ -41,8 +40,6 @@ pub struct Records {
     /// The counts and times of requests.
     pub requests: Requests,
     clock: Arc<dyn Clock>,
-    /// By RPC and phase. A series appears with its first value.
-    phases: Vec<[OnceLock<Histogram>; Phase::ALL.len()]>,
     /// Request ids are a counter mixed with this seed. They are unique within a process, and differ
     /// between processes.
     id_seed: u64,
@@ -53,8 +50,8 @@ pub struct Records {
 pub struct Record {
     /// A forwarded read has the id of the request that it is a part of.
     pub id: u64,
-    /// Unique within the process.
-    serial: u64,
+    /// Set if it is shown among the requests in flight.
+    listed: OnceLock<Listed>,
     pub rpc: Rpc,
     pub remote: Arc<Remote>,
     /// Set if another node has forwarded the request.
@@ -158,7 +155,6 @@ impl Records {
             views: Views::new(config, Arc::clone(&clock)),
             requests: Requests::new(config.metrics.max_collections),
             clock,
-            phases: (0..Rpc::COUNT).map(|_| Default::default()).collect(),
             id_seed: RandomState::new().hash_one("request ids"),
             ids: AtomicU64::new(0),
         }
@@ -175,7 +171,7 @@ impl Records {
         Record {
             journal,
             id,
-            serial,
+            listed: OnceLock::new(),
             rpc,
             forwarded,
             remote,
@@ -277,18 +273,10 @@ impl Drop for Record {
             return;
         }
         self.journal.lap(Phase::Send);
-        let (rpc, histograms) = (self.rpc.name(), &self.records.phases[self.rpc.number()]);
-        for ((phase, name), histogram) in Phase::ALL.into_iter().zip(histograms) {
-            let time = self.journal.time(phase);
-            if !time.is_zero() {
-                let new = || metrics::histogram!(PHASE_SECONDS, "rpc" => rpc, "phase" => name);
-                histogram.get_or_init(new).record(time);
-            }
-        }
         let Facts { rows, bytes, search, .. } = *self.facts.get_mut();
         tracing::debug!(
             request_id = %format_args!("{:016x}", self.id),
-            rpc,
+            rpc = self.rpc.name(),
             caller = self.caller(),
             bytes,
             rows,

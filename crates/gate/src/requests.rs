@@ -2,17 +2,18 @@
 //!
 //! They do not go through the recorder, which would keep the series of a dropped collection.
 
+use crate::histogram::{Histogram, REQUEST_BOUNDS_US, nanos};
 use crate::rpc::Rpc;
 use metrics::Counter;
-use parking_lot::RwLock;
-use std::collections::{BTreeMap, HashMap, HashSet};
+use parking_lot::{Mutex, RwLock};
+use std::collections::{BTreeMap, HashSet};
 use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 use tonic::Code;
 use vicinal_engine::Collection;
-use vicinal_observe::{REQUEST_BUCKETS, REQUEST_SECONDS, Scrape};
+use vicinal_observe::{REQUEST_SECONDS, Scrape};
 use vicinal_transport::status::code_name;
 use vicinal_types::CollectionId;
 
@@ -41,19 +42,17 @@ pub struct Requests {
 struct Series {
     all: BTreeMap<(&'static str, Name), Arc<Entry>>,
     /// The same entries, for quick look-ups.
-    by_key: HashMap<(Rpc, Option<CollectionId>), Arc<Entry>>,
+    by_key: BTreeMap<(Rpc, Option<CollectionId>), Arc<Entry>>,
     names: HashSet<Name>,
 }
 
-#[derive(Default)]
 struct Entry {
     name: Name,
     requests: Arc<AtomicU64>,
     /// By code.
     errors: [Arc<AtomicU64>; CODES],
-    /// The requests within each bucket of time, and the sum of their times.
-    buckets: [AtomicU64; REQUEST_BUCKETS.len() + 1],
-    nanos: AtomicU64,
+    /// Rank: a leaf.
+    times: Mutex<Histogram<{ REQUEST_BOUNDS_US.len() }>>,
 }
 
 impl Requests {
@@ -69,11 +68,9 @@ impl Requests {
         (code, took): (Code, Duration),
         exists: Exists<'_>,
     ) {
-        let (entry, seconds) = (self.entry(rpc, collection, exists), took.as_secs_f64());
+        let entry = self.entry(rpc, collection, exists);
         entry.requests.fetch_add(1, Relaxed);
-        entry.buckets[REQUEST_BUCKETS.partition_point(|bound| *bound < seconds)]
-            .fetch_add(1, Relaxed);
-        entry.nanos.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(0), Relaxed);
+        entry.times.lock().note(nanos(took));
         if code != Code::Ok {
             entry.errors[code as usize].fetch_add(1, Relaxed);
         }
@@ -93,9 +90,8 @@ impl Requests {
             let labels: [(_, &dyn Display); 3] =
                 [("rpc", rpc), ("database", database), ("collection", name)];
             scrape.count("vicinal_requests_total", &labels, entry.requests.load(Relaxed));
-            let counts = entry.buckets.each_ref().map(|count| count.load(Relaxed));
-            let seconds = Duration::from_nanos(entry.nanos.load(Relaxed)).as_secs_f64();
-            scrape.histogram(REQUEST_SECONDS, &labels, (&REQUEST_BUCKETS, &counts), seconds);
+            let times = *entry.times.lock();
+            times.scrape(REQUEST_SECONDS, &labels, scrape);
             let errors = (0..).zip(&entry.errors).map(|(code, count)| (code, count.load(Relaxed)));
             for (code, count) in errors.filter(|(_, count)| *count > 0) {
                 let ([rpc, database, name], code) = (labels, code_name(Code::from_i32(code)));
@@ -117,7 +113,7 @@ impl Requests {
         }
         let mut series = self.series.write();
         let name = collection.map(|of| self.label(&mut series, of, exists)).unwrap_or_default();
-        let new = || Arc::new(Entry { name: name.clone(), ..Entry::default() });
+        let new = || Arc::new(Entry::new(name.clone()));
         let entry = Arc::clone(series.all.entry((rpc.name(), name.clone())).or_insert_with(new));
         // Dropped collections stay in the map. Clear it when it is far larger than the live
         // collections need; that costs only look-ups.
@@ -145,6 +141,11 @@ impl Requests {
 }
 
 impl Entry {
+    fn new(name: Name) -> Self {
+        let times = Mutex::new(Histogram::new(&REQUEST_BOUNDS_US));
+        Self { name, requests: Arc::default(), errors: Default::default(), times }
+    }
+
     /// Whether the labels still hold for a collection, which may have been renamed.
     fn fits(&self, collection: &Collection) -> bool {
         let (database, name) = &self.name;

@@ -9,7 +9,7 @@ use Requirement::{Nothing, OnEverything, OnObject, SignIn};
 use vicinal_access::Right::{self, Admin, Manage, Read, Write};
 
 /// A row of the table.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Rpc(usize);
 
 /// The condition for calling an RPC.
@@ -249,6 +249,11 @@ impl Rpc {
                 name.strip_prefix(milvus::PREFIX),
                 Some("Search" | "HybridSearch" | "Query" | "Insert" | "Upsert" | "Delete")
             )
+    }
+
+    /// Says whether it may take the gate's [short way](crate::Gate::answer_short).
+    pub fn may_be_short(self) -> bool {
+        self.is_ours() && self.is_quick()
     }
 
     /// Says whether only those call it who run the server. It must get through under any load.

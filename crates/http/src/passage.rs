@@ -14,6 +14,7 @@ use std::sync::Arc;
 use tokio_stream::StreamExt as _;
 use tonic::{Code, Status};
 use vicinal_gate::{Call, Gate, LONG_BYTES, Metered, Rpc, TEXT_BYTES_MAX};
+use vicinal_observe::Tag;
 use vicinal_service::Answers;
 use vicinal_transport::Remote;
 use vicinal_transport::status::status;
@@ -237,14 +238,14 @@ fn value_count(text: &[u8]) -> Result<usize> {
 
 /// A failure becomes the last line. The trailers tell the gate how the stream has ended.
 fn lines_body(lines: Answers<Vec<u8>>) -> Body {
-    let (span, mut ended) = (tracing::Span::current(), None::<Code>);
+    let (tag, mut ended) = (Tag::current(), None::<Code>);
     let ends = tokio_stream::iter([None, None]);
     let frames = lines.map(Some).chain(ends).map_while(move |line| {
         let frame = match (line, ended) {
             (_, Some(Code::Ok)) => return None,
             (Some(Ok(line)), None) => Frame::data(Bytes::from(line)),
             (Some(Err(error)), None) => {
-                let status = span.in_scope(|| status(&error));
+                let status = tag.during(|| status(&error));
                 ended = Some(status.code());
                 let line = serde_json::json!({ "error": Failure::of(&status) });
                 Frame::data(Bytes::from(reply::to_json(&line)))

@@ -210,6 +210,12 @@ impl TopK {
         }
     }
 
+    /// Its `k`, if it has no row yet and no key is too near for it.
+    #[inline]
+    pub(crate) fn k_while_empty(&self) -> Option<usize> {
+        (self.heap.is_empty() && self.keys.least == f32::NEG_INFINITY).then_some(self.k)
+    }
+
     /// How many rows are kept.
     pub fn len(&self) -> usize {
         self.heap.len()

@@ -25,6 +25,9 @@ const ROWS_PER_CHECK: u32 = 512;
 /// earlier ones are compared, however few a word has.
 const GATHERED_MAX: usize = 256;
 
+/// Groups of rows whose nearest ones give a first threshold.
+const LANES: usize = 16;
+
 /// Rows of one word of a bitmap.
 const WORD_ROWS: u32 = u64::BITS;
 
@@ -92,7 +95,7 @@ impl Scan<'_> {
             self.pause(cancel)?;
             self.vectors.ask_disk_in_order(first, block);
             let rest = (self.vectors.len() - first) as usize;
-            self.block(first, rest.min(block), |_| true);
+            self.block(first, rest.min(block), None);
         }
         Ok(())
     }
@@ -115,22 +118,27 @@ impl Scan<'_> {
     }
 
     /// Compares `count` rows from `first` on, at most [`BLOCK_ROWS_MAX`], and
-    /// keeps those that pass.
-    fn block(&mut self, first: u32, count: usize, passes: impl Fn(usize) -> bool) {
+    /// keeps the near ones. A `mask` has a bit for each row of a block of 64.
+    fn block(&mut self, first: u32, count: usize, mask: Option<u64>) {
         let mut keys = [0.0; BLOCK_ROWS_MAX];
         let keys = &mut keys[..count];
         self.vectors.keys(self.query, first, keys);
         self.work.distances += count as u64;
         let mut near = [0; BLOCK_ROWS_MAX / 64];
         let near = &mut near[..count.div_ceil(64)];
-        kernels().at_most(keys, self.top.threshold(), near);
-        for (word_at, word) in near.iter_mut().enumerate() {
-            while *word != 0 {
+        let k = self.top.k_while_empty().filter(|_| mask.is_none());
+        let first_threshold = k.map_or(f32::INFINITY, |k| bound_of_nearest(keys, k));
+        let mut threshold = self.top.threshold().min(first_threshold);
+        kernels().at_most(keys, threshold, near);
+        for (word_at, word) in near.iter().enumerate() {
+            let mut word = word & mask.unwrap_or(u64::MAX);
+            while word != 0 {
                 let at = 64 * word_at + word.trailing_zeros() as usize;
-                *word &= *word - 1;
-                if passes(at) {
+                word &= word - 1;
+                if keys[at] <= threshold {
                     #[expect(clippy::cast_possible_truncation, reason = "below BLOCK_ROWS_MAX")]
                     self.keep(keys[at], self.base_row + first + at as u32);
+                    threshold = self.top.threshold();
                 }
             }
         }
@@ -161,7 +169,7 @@ impl Scan<'_> {
                 rows_since_check += count;
                 if is_whole && count >= Density::DENSE {
                     self.vectors.ask_disk_in_order(word_start - start, WORD_ROWS as usize);
-                    self.block(word_start - start, WORD_ROWS as usize, |at| word >> at & 1 == 1);
+                    self.block(word_start - start, WORD_ROWS as usize, Some(word));
                 } else {
                     if gathered + count as usize > GATHERED_MAX {
                         self.scattered(&rows[..gathered]);
@@ -202,6 +210,25 @@ impl Scan<'_> {
         }
         self.work.distances += rows.len() as u64;
     }
+}
+
+/// A key that at least `k` of these do not exceed, found without branches. It is the `k`th among the least
+/// keys of [`LANES`] groups. Without it, every row of a first block would go through the heap.
+fn bound_of_nearest(keys: &[f32], k: usize) -> f32 {
+    let least = |a: f32, b: f32| if a < b { a } else { b };
+    let mut lanes = [f32::INFINITY; LANES];
+    for some in keys.as_chunks::<LANES>().0 {
+        lanes = std::array::from_fn(|lane| least(lanes[lane], some[lane]));
+    }
+    let mut ranks = [0_u32; LANES];
+    for other in lanes {
+        ranks = std::array::from_fn(|lane| ranks[lane] + u32::from(other <= lanes[lane]));
+    }
+    let bounds = lanes
+        .iter()
+        .zip(ranks)
+        .map(|(key, rank)| if rank as usize >= k { *key } else { f32::INFINITY });
+    bounds.fold(f32::INFINITY, least)
 }
 
 /// Compares with every allowed row.

@@ -1,6 +1,6 @@
 //! What a process tells of itself: logs, metrics, profiles, and its use of memory and CPU.
 //!
-//! It knows no engine and no request. Other crates record through the facades `tracing` and
+//! It knows no engine. Other crates record through the facades `tracing` and
 //! `metrics`.
 //!
 //! # Invariants
@@ -30,8 +30,8 @@ mod table;
 
 pub use allocator::{cache_only_small_blocks, held_bytes};
 pub use error::SetupError;
-pub use logs::start_logs;
+pub use logs::{Tag, start_logs};
 pub use profile::{Profile, Profiler, Stack};
-pub use recorder::{REQUEST_BUCKETS, Recorder};
+pub use recorder::Recorder;
 pub use scrape::Scrape;
 pub use table::{CLIENT_SECONDS, PHASE_SECONDS, REQUEST_SECONDS};

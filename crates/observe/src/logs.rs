@@ -1,10 +1,12 @@
 //! Log lines on standard error, for people or for machines.
 
-mod deferred;
+mod tag;
+
+pub use tag::Tag;
 
 use crate::error::SetupError;
-use deferred::Deferred;
 use std::io::IsTerminal as _;
+use tag::{TaggedJson, TaggedText};
 use tracing::Subscriber;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::MakeWriter;
@@ -48,7 +50,7 @@ pub fn start_logs(config: &LogConfig) -> Result<(), SetupError> {
     lines.try_init().map_err(|error| SetupError::Logs(error.to_string()))
 }
 
-/// Lines written to `writer`; those inside a request carry its span's fields.
+/// Lines written to `writer`; those inside a request carry its [`Tag`].
 fn lines<W>(config: &LogConfig, writer: W, colours: Colours) -> Result<Lines, SetupError>
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
@@ -60,11 +62,11 @@ where
     Ok(match config.format {
         LogFormat::Text => {
             let lines = lines.with_ansi(colours == Colours::On).with_target(false);
-            Box::new(filtered.with(Deferred::new(lines)))
+            Box::new(filtered.with(lines.fmt_fields(TaggedText)))
         }
         LogFormat::Json => {
             let lines = lines.json().flatten_event(true).with_span_list(false);
-            Box::new(filtered.with(Deferred::new(lines)))
+            Box::new(filtered.with(lines.map_event_format(TaggedJson)))
         }
     })
 }
@@ -120,31 +122,33 @@ mod tests {
     fn written(level: &str, format: LogFormat) -> Vec<String> {
         lines_of(level, format, || {
             tracing::info!("outside");
-            let span = tracing::error_span!("request", request_id = "00ff", rpc = "Rows.Get");
-            let _entered = span.enter();
-            tracing::debug!("quiet");
-            tracing::warn!(segment = 3, "inside");
+            Tag::new(0xff, "Rows.Get").during(|| {
+                tracing::debug!("quiet");
+                tracing::warn!(segment = 3, "inside");
+            });
         })
     }
 
     #[test]
     fn a_line_has_the_fields_that_its_request_has_by_then() {
         let work = || {
-            let none = tracing::field::Empty;
-            let span = tracing::error_span!("request", id = %"0f", early = none, late = none);
-            let _entered = span.enter();
-            span.record("early", "a \"b\"");
-            tracing::info!("first");
-            span.record("late", "é");
-            tracing::info!("second");
+            let moved = Tag::new(15, "Rows.Get").during(|| {
+                tracing::info!("first");
+                Tag::note_collection("é \"b\"");
+                Tag::current()
+            });
+            moved.during(|| tracing::info!("second"));
         };
-        let text = lines_of("info", LogFormat::Text, work);
-        assert!(text[0].ends_with(r#"request{id=0f early="a \"b\""}: first"#), "{text:?}");
-        assert!(text[1].ends_with(r#"{id=0f early="a \"b\"" late="é"}: second"#), "{text:?}");
+        let (text, id) = (lines_of("info", LogFormat::Text, work), "000000000000000f");
+        let start = format!(r#"INFO request{{request_id={id} rpc="Rows.Get""#);
+        assert!(text[0].ends_with(&format!("{start}}}: first")), "{text:?}");
+        assert!(
+            text[1].ends_with(&format!(r#"{start} collection="é \"b\""}}: second"#)),
+            "{text:?}"
+        );
         let json = lines_of("info", LogFormat::Json, work);
         let line: serde_json::Value = serde_json::from_str(&json[1]).expect("JSON");
-        let span =
-            serde_json::json!({ "name": "request", "id": "0f", "early": "a \"b\"", "late": "é" });
+        let span = serde_json::json!({ "name": "request", "request_id": id, "rpc": "Rows.Get", "collection": "é \"b\"" });
         assert_eq!(line["span"], span);
     }
 
@@ -153,11 +157,7 @@ mod tests {
         let text = written("info", LogFormat::Text);
         assert_eq!(text.len(), 2, "{text:?}");
         assert!(!text[0].contains("request"), "{}", text[0]);
-        assert!(
-            text[1].contains("request_id=\"00ff\"") && text[1].contains("segment=3"),
-            "{}",
-            text[1]
-        );
+        assert!(text[1].contains("00ff rpc=") && text[1].contains("segment=3"), "{}", text[1]);
         assert_eq!(written("warn", LogFormat::Text).len(), 1);
         assert_eq!(written("debug", LogFormat::Text).len(), 3);
     }
@@ -184,7 +184,7 @@ mod tests {
         let line: serde_json::Value = serde_json::from_str(&lines[1]).expect("JSON");
         assert_eq!(line["message"], "inside");
         assert_eq!(line["segment"], 3);
-        assert_eq!(line["span"]["request_id"], "00ff");
+        assert_eq!(line["span"]["request_id"], "00000000000000ff");
         assert_eq!(line["level"], "WARN");
     }
 }

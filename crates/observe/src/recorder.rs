@@ -2,8 +2,8 @@
 
 use crate::error::SetupError;
 use crate::scrape::Scrape;
-use crate::table::{self, Kind, METRICS};
-use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
+use crate::table::{Kind, METRICS};
+use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -11,17 +11,8 @@ use std::time::Duration;
 /// scrapes.
 const UPKEEP: Duration = Duration::from_secs(5);
 
-/// Bounds of the buckets of request latencies, in seconds: 50 µs to 10 s.
-pub const REQUEST_BUCKETS: [f64; 17] = [
-    0.000_05, 0.000_1, 0.000_2, 0.000_4, 0.000_7, 0.001, 0.002, 0.004, 0.007, 0.01, 0.02, 0.05,
-    0.1, 0.25, 1.0, 2.5, 10.0,
-];
-
-/// Bounds for the phases of requests. They are few, since there is a series for each phase.
-const PHASE_BUCKETS: [f64; 7] = [0.000_01, 0.000_1, 0.001, 0.01, 0.1, 1.0, 10.0];
-
-/// Bounds for everything else that takes time: syncs, flushes, builds.
-const OTHER_BUCKETS: [f64; 14] =
+/// Bounds in seconds for syncs, flushes and builds. The gate counts the times of requests itself.
+const BUCKETS: [f64; 14] =
     [0.000_1, 0.000_3, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0, 3.0, 10.0, 60.0, 300.0, 1_800.0];
 
 /// There is one recorder per process, because engines report to it through a global.
@@ -58,12 +49,8 @@ impl Recorder {
 }
 
 fn install() -> Option<PrometheusHandle> {
-    let clients = Matcher::Full(table::CLIENT_SECONDS.to_owned());
-    let phases = Matcher::Full(table::PHASE_SECONDS.to_owned());
     let recorder = PrometheusBuilder::new()
-        .set_buckets_for_metric(clients, &REQUEST_BUCKETS)
-        .and_then(|builder| builder.set_buckets_for_metric(phases, &PHASE_BUCKETS))
-        .and_then(|builder| builder.set_buckets(&OTHER_BUCKETS))
+        .set_buckets(&BUCKETS)
         .map(PrometheusBuilder::build_recorder)
         .ok()?;
     let handle = recorder.handle();

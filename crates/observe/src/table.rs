@@ -70,6 +70,11 @@ const REQUESTS: &[Metric] = &[
     ),
     histogram(CLIENT_SECONDS, "rpc", "Seconds of those, until the answer is sent."),
     counter("vicinal_slow_requests_total", "rpc", "Those that were slow."),
+    counter(
+        "vicinal_multiplexed_calls_total",
+        "",
+        "Requests of clients and nodes that came on a shared stream.",
+    ),
     gauge("vicinal_requests_in_flight", "", "Requests that have begun and not ended."),
     counter("vicinal_queries_total", "", "Queries of searches and batches."),
     counter("vicinal_rows_written_total", "", "Rows inserted, changed or deleted."),

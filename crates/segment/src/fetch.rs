@@ -3,7 +3,7 @@
 mod ahead;
 mod size;
 
-pub use ahead::{Stage, ask_disk};
+pub use ahead::{Stage, ask_disk, needs_disk};
 pub use size::{AnswerRoom, Size};
 
 use crate::columns::{self, IdRef, id_ref};

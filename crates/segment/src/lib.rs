@@ -46,7 +46,7 @@ pub use budget::{
 pub use far::{Brought, Packed, analyse_far, bring, download, pack_bytes, upload};
 pub use fetch::{
     AnswerRoom, Size, Source, Stage, Wanted, ask_disk, by_block, by_distance, fetch, fetch_keys,
-    fetch_scalars, name_of, source,
+    fetch_scalars, name_of, needs_disk, source,
 };
 pub use filters::{
     CompiledFilter, FilterCache, FilterKey, Known, Passing, filter_of_keys, fixed_keys,

@@ -222,6 +222,9 @@ pub fn widen(element: ElementType, bytes: &[u8]) -> Vec<f32> {
 
 /// The floats in the element type, or the place of one that it cannot hold.
 fn from_floats(element: ElementType, floats: &[f32]) -> Result<Vec<u8>, usize> {
+    if element == ElementType::F32 {
+        return Ok(Vec::from_iter(floats.iter().map(|x| x.to_le_bytes())).into_flattened());
+    }
     let mut out = Vec::with_capacity(floats.len() * element.row_bytes(8) / 8);
     let whole = |at: usize, x: f32, low: f32, high: f32| {
         let fits = x.fract() == 0.0 && (low..=high).contains(&x);

@@ -6,16 +6,23 @@ mod plain;
 mod reply;
 
 use crate::exchange::unimplemented;
+use bytes::Bytes;
 use compression::Unpacked;
 use hyper::body::Incoming;
 use methods::Methods;
 use std::convert::Infallible;
 use std::sync::Arc;
+use tonic::Status;
 use tonic::server::NamedService;
 use tonic_health::server::{HealthReporter, health_reporter};
 use tonic_reflection::server as reflection;
-use vicinal_gate::{Answer, Gate, HEALTH_BYTES_MAX, HeldResponse, Requirement, Response, Rpc};
+use vicinal_config::Config;
+use vicinal_gate::{
+    Answer, Gate, HEALTH_BYTES_MAX, HeldResponse, Outcome, Peeked, Requirement, Response, Rpc,
+    ShortRequest,
+};
 use vicinal_milvus::MilvusDoor;
+use vicinal_multiplex::{Asked, PART_BYTES_MAX, Work};
 use vicinal_service::Service;
 use vicinal_transport::Remote;
 
@@ -43,19 +50,23 @@ pub(crate) struct GrpcDoor {
     pub(crate) health: HealthReporter,
     milvus: MilvusDoor,
     message_bytes: usize,
+    /// Whether a connection may open streams of calls.
+    pub(crate) multiplexes: bool,
+    carried: metrics::Counter,
     ours: Arc<Methods>,
     /// Health and reflection, by service name.
     others: [(&'static str, Method); 3],
 }
 
 impl GrpcDoor {
-    /// A door whose messages are at most `message_bytes` long.
+    /// A door with the limits of these settings.
     pub(crate) fn new(
         gate: Arc<Gate>,
         service: Arc<Service>,
         milvus: MilvusDoor,
-        message_bytes: usize,
+        config: &Config,
     ) -> Result<Self, reflection::Error> {
+        let (message_bytes, multiplexes) = (config.limits.message_bytes, config.server.multiplex);
         let (health, health_server) = health_reporter();
         let others = [
             other(health_server.max_decoding_message_size(HEALTH_BYTES_MAX)),
@@ -63,16 +74,61 @@ impl GrpcDoor {
             other(reflection().build_v1alpha()?),
         ];
         let ours = Arc::new(Methods::new(service, message_bytes));
-        Ok(Self { gate, health, milvus, message_bytes, ours, others })
+        let carried = metrics::counter!("vicinal_multiplexed_calls_total");
+        Ok(Self { gate, health, milvus, message_bytes, multiplexes, carried, ours, others })
     }
 
-    /// Answers a request. Failures also become responses.
-    pub(crate) fn answer(
+    /// Answers a plain call. Failures also become responses.
+    pub(crate) async fn answer(
         &self,
-        mut request: http::Request<Incoming>,
+        request: http::Request<Incoming>,
+        remote: Arc<Remote>,
+    ) -> HeldResponse {
+        let (head, mut body) = request.map(Peeked::new).into_parts();
+        let rpc = Rpc::of(head.uri.path());
+        if rpc.may_be_short()
+            && !compression::is_named(&head.headers)
+            && let Some(message) =
+                body.only_message().filter(|of| of.len() <= PART_BYTES_MAX).map(owned)
+        {
+            drop(body);
+            let request = ShortRequest { rpc, remote, headers: &head.headers, message };
+            return self.gate.respond(self.answer_short(request).await, reply::reply);
+        }
+        // Boxed, so that short requests do not carry this state.
+        Box::pin(self.answer_long(rpc, http::Request::from_parts(head, body), remote)).await
+    }
+
+    /// Answers a call of a stream.
+    pub(crate) fn answer_carried(self: Arc<Self>, asked: &Asked<'_>, remote: Arc<Remote>) -> Work {
+        let (rpc, headers, message) =
+            (Rpc::of(asked.path), Arc::clone(asked.headers), owned(&asked.message));
+        self.carried.increment(1);
+        Box::pin(async move {
+            if !rpc.may_be_short() {
+                return Status::unimplemented(
+                    "the stream does not carry this method; send a plain call",
+                )
+                .into();
+            }
+            let request = ShortRequest { rpc, remote, headers: &headers, message };
+            self.gate.answered(self.answer_short(request).await)
+        })
+    }
+
+    fn answer_short(&self, request: ShortRequest<'_>) -> impl Future<Output = Outcome> {
+        let rpc = request.rpc;
+        self.gate.answer_short(request, move |call, message| {
+            Box::pin(Arc::clone(&self.ours).answer_once(rpc, Ok(call), message))
+        })
+    }
+
+    fn answer_long(
+        &self,
+        rpc: Rpc,
+        mut request: http::Request<Peeked<Incoming>>,
         remote: Arc<Remote>,
     ) -> impl Future<Output = HeldResponse> {
-        let rpc = Rpc::of(request.uri().path());
         let mut message_bytes = self.message_bytes;
         if rpc.is_milvus() {
             MilvusDoor::translate_credentials(request.headers_mut());
@@ -98,6 +154,11 @@ impl GrpcDoor {
             None => unimplemented("there is no such service; reflection lists those there are"),
         }
     }
+}
+
+/// A copy of a message. Rows that are written from it would keep the connection's whole buffer alive.
+fn owned(message: &[u8]) -> Bytes {
+    Bytes::copy_from_slice(message)
 }
 
 /// A service that tonic has generated, with its name.

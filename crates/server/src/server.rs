@@ -487,8 +487,7 @@ async fn door(
     engine.count_memory("request messages", gate.request_bytes());
     engine.count_process_memory(process::anonymous_bytes);
     let milvus = MilvusDoor::new(Arc::clone(service), config, Arc::clone(clock));
-    let door =
-        GrpcDoor::new(Arc::new(gate), Arc::clone(service), milvus, config.limits.message_bytes)?;
+    let door = GrpcDoor::new(Arc::new(gate), Arc::clone(service), milvus, config)?;
     set_health(&door.health, ServingStatus::Serving).await;
     Ok(Arc::new(door))
 }

@@ -39,11 +39,11 @@ use std::sync::Arc;
 use std::time::Instant;
 use store::StoreReads;
 use tokio::task::JoinSet;
-use tracing::Instrument as _;
 use vicinal_config::Config;
 use vicinal_engine::Engine;
 use vicinal_gate::{Auth, Call, CancelOnDrop};
 use vicinal_models::Models;
+use vicinal_observe::Tag;
 use vicinal_snapshots::Snapshots;
 use vicinal_transport::status::code_of;
 use vicinal_transport::{Connections, KeyFiles, Peers};
@@ -189,7 +189,7 @@ where
     let mut results = BTreeMap::new();
     loop {
         for (at, item) in items.by_ref().take(AT_ONCE_MAX - running.len()) {
-            let work = work(item).in_current_span();
+            let work = Tag::current().scope(work(item));
             running.spawn(async move { (at, work.await) });
         }
         match running.join_next().await {

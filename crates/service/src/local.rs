@@ -17,12 +17,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
+use tokio::sync::oneshot::error::TryRecvError;
 use tokio_stream::Stream;
 use trials::RunningTrials;
 use vicinal_api::v1;
 use vicinal_config::{Config, duration_ms};
 use vicinal_engine::{CollectionHandle, Done, Engine};
 use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_observe::Tag;
 use vicinal_transport::status::panic_text;
 use vicinal_types::{Cancel, Clock, Error, IndexSpec, Result};
 
@@ -83,9 +85,9 @@ impl Local {
     ) -> Result<T> {
         cancel.cancel().check()?;
         let (engine, inner, place) = (self.engine.clone(), cancel.cancel().clone(), call.place());
-        let span = tracing::Span::current();
+        let tag = Tag::current();
         let task = tokio::task::spawn_blocking(move || {
-            let outcome = span.in_scope(|| work(&engine, &inner));
+            let outcome = tag.during(|| work(&engine, &inner));
             drop(place);
             outcome
         });
@@ -113,7 +115,7 @@ impl Local {
         start: impl FnOnce(Done<T>),
     ) -> Result<T> {
         cancel.cancel().check()?;
-        let (sender, receiver) = oneshot::channel();
+        let (sender, mut receiver) = oneshot::channel();
         let place = call.place();
         let done: Done<T> = Box::new(move |outcome| {
             // The receiver is gone if the client disconnected or gave up.
@@ -121,14 +123,29 @@ impl Local {
             drop(place);
         });
         start(done);
-        cancel.wait(async { receiver.await.unwrap_or_else(|_| Err(shutting_down())) }).await
+        match receiver.try_recv() {
+            // Cheap work is done by now, and needs no timer.
+            Ok(outcome) => outcome,
+            Err(TryRecvError::Closed) => Err(shutting_down()),
+            Err(TryRecvError::Empty) => {
+                Box::pin(
+                    cancel.wait(async { receiver.await.unwrap_or_else(|_| Err(shutting_down())) }),
+                )
+                .await
+            }
+        }
     }
 
     /// Refuses an answer that is too large for a message. The error says how to avoid it.
     pub(crate) fn fits<M: prost::Message>(&self, answer: M) -> Result<M> {
-        let (bytes, max) = (answer.encoded_len(), self.message_bytes);
+        self.check_answer(answer.encoded_len()).map(|()| answer)
+    }
+
+    /// The same for an answer whose size is known.
+    pub(crate) fn check_answer(&self, bytes: usize) -> Result<()> {
+        let max = self.message_bytes;
         if bytes <= max {
-            return Ok(answer);
+            return Ok(());
         }
         Err(Error::exhausted(format!(
             "the answer has {bytes} bytes, more than the {max} of one message; ask for fewer rows or columns"

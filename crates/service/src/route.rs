@@ -122,7 +122,7 @@ impl Router {
         if routing.filter.is_some_and(slow_checks::of_filter)
             || routing.trees.iter().any(slow_checks::of_tree)
         {
-            slow_checks::step_aside(call, &cancel).await?;
+            Box::pin(slow_checks::step_aside(call, &cancel)).await?;
         }
         if self.is_alone() {
             let collection = call.collection(&self.local.engine, routing.database, routing.name)?;

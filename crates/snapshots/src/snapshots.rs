@@ -20,6 +20,7 @@ pub use job::Job;
 pub use list::Listed;
 pub use restore::{Restore, Restored};
 pub use verify::{Damaged, Verified};
+use vicinal_observe::Tag;
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -102,8 +103,8 @@ fn id_in(text: &str) -> Result<SnapshotId> {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T> + Send + 'static,
 ) -> Result<T> {
-    let span = tracing::Span::current();
-    let task = tokio::task::spawn_blocking(move || span.in_scope(work));
+    let tag = Tag::current();
+    let task = tokio::task::spawn_blocking(move || tag.during(work));
     task.await.unwrap_or_else(|error| {
         Err(Error::internal("work on a snapshot ended in a bug").caused_by(error))
     })

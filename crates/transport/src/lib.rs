@@ -29,9 +29,9 @@ pub mod watched;
 pub use connections::{Connections, Traffic};
 pub use key_files::KeyFiles;
 pub use peers::{
-    Caller, Hello, MESSAGE_BYTES_MAX, PATIENCE, PEER_FILE, Pass, PeerFile, Peers, PeersParts,
-    PrivateKey, Purpose, TOKEN_LIFE, Verdict, cause, channel_over, check_unheard, connect, hex,
-    http2, new_cluster_secret, random,
+    Caller, HEADER_BYTES_MAX, Hello, MESSAGE_BYTES_MAX, PATIENCE, PEER_FILE, Pass, PeerFile, Peers,
+    PeersParts, PrivateKey, Purpose, STREAMS_MAX, TOKEN_LIFE, Verdict, cause, channel_over,
+    check_unheard, connect, hex, http2, new_cluster_secret, random,
 };
 pub use remote::Remote;
 pub use tls::{Handshakes, Stream};

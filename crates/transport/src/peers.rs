@@ -15,7 +15,7 @@ mod whereabouts;
 pub use admission::TOKEN_LIFE;
 pub use dial::{cause, channel_over, connect};
 pub use format::{PEER_FILE, PeerFile};
-pub use hello::{Hello, http2};
+pub use hello::{HEADER_BYTES_MAX, Hello, STREAMS_MAX, http2};
 pub use keys::{PrivateKey, Purpose, hex, random};
 use link::LaneFigures;
 pub use link::{MESSAGE_BYTES_MAX, PATIENCE};
@@ -37,9 +37,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
-use tonic::transport::Channel;
 use trust::Certificate;
 use vicinal_engine::{CallLane, Calls, Done, Engine, Lane, Standing, Transport};
+use vicinal_multiplex::Multiplexed;
 use vicinal_types::{Clock, Error, NodeId, Result};
 
 /// The time between two looks at the engine's nodes and secrets.
@@ -130,7 +130,7 @@ impl Peers {
     }
 
     /// A channel on which public requests reach another node's gate, under this node's number.
-    pub fn channel(&self, node: NodeId) -> Result<Channel> {
+    pub fn channel(&self, node: NodeId) -> Result<Multiplexed> {
         self.links.load().get(&node).map(|link| link.requests.clone()).ok_or_else(|| unknown(node))
     }
 

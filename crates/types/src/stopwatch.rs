@@ -92,6 +92,11 @@ impl Stopwatch {
         Duration::from_nanos(self.phase_nanos[phase as usize].load(Ordering::Relaxed))
     }
 
+    /// Returns the nanoseconds of all phases, in their order.
+    pub fn nanos(&self) -> [u64; Phase::ALL.len()] {
+        self.phase_nanos.each_ref().map(|nanos| nanos.load(Ordering::Relaxed))
+    }
+
     /// Returns the phases that took time, each with its name.
     pub fn times(&self) -> impl Iterator<Item = (&'static str, Duration)> {
         let times = Phase::ALL.into_iter().map(|(phase, name)| (name, self.time(phase)));

@@ -21,6 +21,14 @@ impl ClientBuilder {
         self
     }
 
+    /// Sets whether small searches, gets and writes share one gRPC stream. Default: true. Turn it off
+    /// behind a proxy that balances or checks each request.
+    #[must_use]
+    pub fn multiplex(mut self, is_on: bool) -> Self {
+        self.link.multiplexes = is_on;
+        self
+    }
+
     /// Compresses requests from 1 KiB on by zstd if they shrink, and lets the server compress its
     /// answers. It pays for texts on a slow network.
     #[must_use]

@@ -141,8 +141,8 @@ impl QuotaBook {
     /// # Errors
     /// `Exhausted`, naming the quota and when to retry.
     pub(crate) fn admit_cpu(&self, collection: &Collection) -> Result<()> {
-        let now = self.clock.now();
-        self.of(collection).try_for_each(|meter| meter.take("cpu_share", &meter.cpu, 0.0, now))
+        self.of(collection)
+            .try_for_each(|meter| meter.take("cpu_share", &meter.cpu, 0.0, self.clock.now()))
     }
 
     /// Runs work that uses `threads` threads, and charges its time.

@@ -11,7 +11,7 @@ use crate::resources::far_pool::lost_lines;
 use vicinal_distance::{Comparer, kernels};
 use vicinal_planner::{Recall, SearchPlan};
 use vicinal_segment::{
-    Candidate, Source, Stage, Wanted, ask_disk, by_distance, fetch, fetch_keys, source,
+    Candidate, Source, Stage, Wanted, ask_disk, by_distance, fetch, fetch_keys, needs_disk, source,
 };
 use vicinal_types::{Nearer, Phase, Result};
 
@@ -65,13 +65,20 @@ impl Plan {
     ) -> QueryHits {
         // Groups and pages search and merge in rounds, which all count as searching.
         self.lap(if matches!(self.kind, Kind::Nearest) { Phase::Merge } else { Phase::Search });
-        ask_disk(&output.wanted, sources.clone(), Stage::Places);
-        let sizes = sources.clone().map(|source| output.wanted.size(source));
-        let candidates = if self.room.take(sizes) { candidates } else { &[] };
+        let (schema, is_asked) = (&self.live.info.spec.schema, needs_disk(&self.view));
+        if is_asked {
+            ask_disk(&output.wanted, sources.clone(), Stage::Places);
+        }
+        let has_room = match output.wanted.size_of_any(schema) {
+            Some(size) => self.room.take(std::iter::repeat_n(size, candidates.len())),
+            None => self.room.take(sources.clone().map(|source| output.wanted.size(source))),
+        };
+        let candidates = if has_room { candidates } else { &[] };
         let sources = sources.take(candidates.len());
-        ask_disk(&output.wanted, sources.clone(), Stage::Contents);
+        if is_asked {
+            ask_disk(&output.wanted, sources.clone(), Stage::Contents);
+        }
         let scores = candidates.iter().map(|found| output.comparer.score(found.key)).collect();
-        let schema = &self.live.info.spec.schema;
         let key = self.shows_keys.then(|| schema.shard_key()).flatten();
         let keys = key.map(|key| fetch_keys(key, sources.clone()));
         let rows = fetch(schema, &output.wanted, sources);

@@ -104,6 +104,10 @@ fn ask_for_page(question: &mut Question, live: &LiveCollection, view: &View, pag
 type Seen = (Arc<View>, Option<Arc<CompiledFilter>>, Option<Vec<TenantKey>>);
 
 fn seen(resources: &Resources, live: &LiveCollection, search: &Search) -> Result<Seen> {
+    // Most searches see all rows, and then need not move the room for a filter around.
+    if search.filter.is_none() && live.info.spec.ttl.is_none() {
+        return Ok((live.shards.view(search.partial_ok)?, None, None));
+    }
     let Sight { view, filter, keys } =
         resources.sight(live, search.filter.as_ref(), search.partial_ok)?;
     Ok((view, filter.map(Arc::new), keys))

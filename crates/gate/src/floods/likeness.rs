@@ -2,12 +2,11 @@
 
 use crate::rpc::Rpc;
 use crate::shapes::{Shape, Shapes, Value};
-use crate::timeout::grpc_timeout;
-use bytes::Buf as _;
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
+use vicinal_multiplex::grpc_timeout;
 use vicinal_transport::Remote;
 
 /// Hashes a request's RPC, credentials, database, collection, and the magnitude of its time.
@@ -43,19 +42,15 @@ impl Likeness {
         self.numbers[rpc.number()].is_some()
     }
 
-    /// None unless `body` has the whole message, without compression.
+    /// None if the request is malformed.
     pub(super) fn of(
         &self,
         rpc: Rpc,
         remote: &Remote,
         headers: &HeaderMap,
-        body: &[u8],
+        mut message: &[u8],
     ) -> Option<u64> {
         let numbers = self.numbers[rpc.number()]?;
-        let (&[0, len @ ..], mut message) = body.split_first_chunk::<5>()? else { return None };
-        if usize::try_from((&len[..]).get_u32()).ok()? != message.len() {
-            return None;
-        }
         let (mut database, mut collection, mut timeout_ms) = (&[][..], &[][..], 0);
         while !message.is_empty() {
             match Value::next(&mut message)? {

@@ -1,11 +1,14 @@
 //! Tests which requests a flood keeps out, and for how long.
 
 use super::*;
-use bytes::BufMut as _;
+use crate::peeked::Peeked;
+use bytes::{BufMut as _, Bytes};
 use http::header::AUTHORIZATION;
+use http_body::Body as _;
 use http_body_util::{BodyExt as _, Full};
 use prost::Message as _;
 use vicinal_api::v1;
+use vicinal_multiplex::whole_message;
 use vicinal_types::TestClock;
 
 fn calm() -> (Floods, Arc<TestClock>) {
@@ -35,8 +38,11 @@ fn search(database: &str, collection: &str, timeout_ms: u32) -> Vec<u8> {
 
 fn enter<'a>(floods: &'a Floods, key: &'static str, body: &[u8]) -> Option<Member<'a>> {
     let headers = HeaderMap::from_iter([(AUTHORIZATION, http::HeaderValue::from_static(key))]);
-    let mut body = Peeked::new(Full::new(Bytes::copy_from_slice(body)));
-    floods.enter(Rpc::named("Search.Search").expect("ours"), &remote(), &headers, &mut body).ok()
+    floods
+        .enter(Rpc::named("Search.Search").expect("ours"), &remote(), &headers, || {
+            whole_message(body)
+        })
+        .ok()
 }
 
 fn refusal() -> Refusal {

@@ -7,13 +7,11 @@ use prost::Message as _;
 use std::time::Duration;
 use tonic::codegen::StdError;
 use vicinal_api::v1;
+use vicinal_multiplex::PREFIX_BYTES;
 use vicinal_types::limits;
 
 /// The longest time by which a slow message delays the refusal.
 const WAIT_MAX: Duration = Duration::from_secs(1);
-
-/// The bytes before a gRPC message: its compression and its length.
-const PREFIX_BYTES: usize = 5;
 
 /// Notes for the audit log which user, key or role a caller without the right meant to change.
 pub(super) async fn note(record: &Record, body: impl Body<Error: Into<StdError>>) {

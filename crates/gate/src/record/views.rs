@@ -3,6 +3,7 @@
 //! A request pays only for sums here. The service makes entries and spans of what is queued.
 
 mod tally;
+mod times;
 mod traces;
 
 pub use tally::Tally;
@@ -11,21 +12,31 @@ pub use traces::TraceQueue;
 use crate::ended::{Ended, micros};
 use crate::record::{Facts, Record};
 use crate::rpc::Rpc;
-use metrics::{Counter, Histogram};
+use metrics::Counter;
 use parking_lot::Mutex;
-use std::collections::{HashMap, VecDeque};
+use slab::Slab;
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
+use times::Times;
 use tonic::Code;
 use vicinal_api::v1;
 use vicinal_config::{Config, duration_ms};
 use vicinal_engine::Notes;
-use vicinal_observe::CLIENT_SECONDS;
+use vicinal_observe::Scrape;
 use vicinal_transport::status::code_name;
 use vicinal_types::Clock;
 
-/// Requests take the stripes in turn, so that threads seldom meet at a lock.
-const STRIPES: usize = 8;
+/// Each thread has its stripe, so that threads seldom meet at a lock or a cache line.
+const STRIPES: usize = 16;
+
+thread_local! {
+    static STRIPE: usize = {
+        static THREADS: AtomicUsize = AtomicUsize::new(0);
+        THREADS.fetch_add(1, Ordering::Relaxed) % STRIPES
+    };
+}
 
 /// The entries that the slow log keeps.
 pub const SLOW_ENTRIES_MAX: usize = 1_000;
@@ -42,16 +53,23 @@ pub struct Views {
     stripes: [Mutex<Stripe>; STRIPES],
     /// Guards the slow requests that have no entry yet. Rank: a leaf.
     slow: Mutex<VecDeque<SlowRequest>>,
-    /// By RPC: those that ended well, and the latencies of all.
-    series: Vec<OnceLock<(Counter, Histogram)>>,
+    /// By RPC: those that ended well.
+    answered: Vec<OnceLock<Counter>>,
     clock: Arc<dyn Clock>,
 }
 
 #[derive(Default)]
 struct Stripe {
     tally: Tally,
-    /// By the serial number of the record.
-    in_flight: HashMap<u64, Weak<Record>>,
+    times: Times,
+    in_flight: Slab<Weak<Record>>,
+}
+
+/// Where a record stands among those in flight.
+#[derive(Clone, Copy)]
+pub(crate) struct Listed {
+    stripe: usize,
+    key: usize,
 }
 
 /// A slow request, with what only its entry shows.
@@ -73,7 +91,7 @@ impl Views {
             slow_after: duration_ms(config.slow.threshold_ms),
             stripes: Default::default(),
             slow: Mutex::default(),
-            series: Rpc::all().map(|_| OnceLock::new()).collect(),
+            answered: Rpc::all().map(|_| OnceLock::new()).collect(),
             clock,
         }
     }
@@ -86,6 +104,13 @@ impl Views {
             sum.add(&tally);
         }
         sum
+    }
+
+    /// Adds the histograms of all requests so far.
+    pub fn scrape(&self, scrape: &mut Scrape) {
+        let mut sum = Times::default();
+        self.stripes.iter().for_each(|stripe| sum.add(&stripe.lock().times));
+        sum.scrape(scrape);
     }
 
     /// Returns the last slow requests since the last call, oldest first.
@@ -128,8 +153,9 @@ impl Views {
 
     fn records(&self) -> impl Iterator<Item = Arc<Record>> {
         // A record that ends takes its stripe's lock, so none is held while one is looked at.
-        let of_stripe =
-            |stripe: &Mutex<Stripe>| Vec::from_iter(stripe.lock().in_flight.values().cloned());
+        let of_stripe = |stripe: &Mutex<Stripe>| {
+            Vec::from_iter(stripe.lock().in_flight.iter().map(|(_, weak)| Weak::clone(weak)))
+        };
         self.stripes.iter().flat_map(of_stripe).filter_map(|weak| weak.upgrade())
     }
 
@@ -139,16 +165,21 @@ impl Views {
     }
 
     pub(crate) fn begin(&self, record: &Arc<Record>) {
-        self.stripe(record).lock().in_flight.insert(record.serial, Arc::downgrade(record));
+        let stripe = STRIPE.with(|stripe| *stripe);
+        record.listed.get_or_init(|| Listed {
+            stripe,
+            key: self.stripes[stripe].lock().in_flight.insert(Arc::downgrade(record)),
+        });
     }
 
     pub(crate) fn end(&self, record: &Record, facts: Facts) {
         let (notes, code) = (record.journal.take(), facts.code.unwrap_or(Code::Cancelled));
-        let is_slow = self.is_slow(record, &facts, &notes);
+        let (is_slow, listed) = (self.is_slow(record, &facts, &notes), record.listed.get());
         {
-            let mut stripe = self.stripe(record).lock();
-            stripe.in_flight.remove(&record.serial);
+            let mut stripe = self.stripes[listed.map_or(0, |listed| listed.stripe)].lock();
+            listed.into_iter().for_each(|listed| drop(stripe.in_flight.remove(listed.key)));
             stripe.tally.note(record, &facts, &notes, is_slow);
+            stripe.times.note(record);
         }
         if record.forwarded.is_some() {
             return;
@@ -191,10 +222,6 @@ impl Views {
         }
     }
 
-    fn stripe(&self, record: &Record) -> &Mutex<Stripe> {
-        &self.stripes[usize::try_from(record.serial % STRIPES as u64).unwrap_or(0)]
-    }
-
     fn is_slow(&self, record: &Record, facts: &Facts, notes: &Notes) -> bool {
         let took = record.journal.total();
         if !self.is_notable(took) || record.forwarded.is_some() || !record.rpc.is_quick() {
@@ -219,11 +246,8 @@ impl Views {
     fn count(&self, record: &Record, code: Code, is_slow: bool) {
         let rpc = record.rpc.name();
         let of_code = |code| Self::client_requests(record.rpc, code);
-        let new = || (of_code(Code::Ok), metrics::histogram!(CLIENT_SECONDS, "rpc" => rpc));
-        let (well, seconds) = self.series[record.rpc.number()].get_or_init(new);
-        seconds.record(record.journal.total());
         if code == Code::Ok {
-            well.increment(1)
+            self.answered[record.rpc.number()].get_or_init(|| of_code(code)).increment(1)
         } else {
             of_code(code).increment(1)
         }

@@ -83,3 +83,14 @@ fn a_cancelled_scan_stops() {
     let stopped = scan(&rows, &[0, 0], Some(&mask), 0, &mut top, &mut work, &cancel);
     assert_eq!(stopped, Err(Stopped::Cancelled));
 }
+
+#[test]
+fn the_first_threshold_keeps_the_nearest_rows_and_few_others() {
+    for (count, step) in [(0, 1), (15, 7), (16, 7), (100, 37), (100, 101), (512, 16)] {
+        let keys = Vec::from_iter((0..count).map(|at: u16| f32::from(at * step % 101)));
+        let within =
+            |k| keys.iter().filter(|key| **key <= super::bound_of_nearest(&keys, k)).count();
+        assert!((1..40).all(|k| within(k) >= k.min(keys.len())), "{count} by {step}");
+        assert!(step != 37 || within(10) < 20, "{}", within(10));
+    }
+}

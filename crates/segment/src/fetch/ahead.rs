@@ -2,6 +2,7 @@
 
 use super::{Source, Wanted};
 use crate::rows::Rows;
+use crate::view::{SegmentView, View};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array, ArrayRef};
 use arrow_schema::DataType;
@@ -64,6 +65,13 @@ pub fn ask_disk<'a>(wanted: &Wanted<'_>, sources: impl Iterator<Item = Source<'a
             }
         }
     }
+}
+
+/// Whether [`ask_disk`] may have anything to ask for among the rows of a view.
+pub fn needs_disk(view: &View) -> bool {
+    view.segments
+        .iter()
+        .any(|of| matches!(of, SegmentView::Sealed(sealed) if is_on_disk(&sealed.file.rows)))
 }
 
 /// Whether part of a block is only on disk, judging by its vectors.

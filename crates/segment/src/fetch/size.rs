@@ -7,7 +7,7 @@ use arrow_array::ArrayRef;
 use arrow_array::cast::AsArray as _;
 use std::ops::{AddAssign, Range};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use vicinal_types::{ColumnType, Error, Result, ScalarType};
+use vicinal_types::{ColumnType, Error, IdType, Result, ScalarType, Schema};
 
 /// Maximum encoded size of an integer or a string length.
 const NUMBER_BYTES_MAX: usize = 10;
@@ -46,6 +46,14 @@ impl AddAssign for Size {
 }
 
 impl Wanted<'_> {
+    /// The size that every row has in an answer, if it is only an integer id.
+    pub fn size_of_any(&self, schema: &Schema) -> Option<Size> {
+        let is_bare = self.columns.is_empty()
+            && schema.id_type() == IdType::Int64
+            && schema.shard_key().is_none();
+        is_bare.then_some(Size { bytes: 0, numbers: 1 })
+    }
+
     /// The size of a row in an answer.
     pub fn size(&self, (rows, row): Source<'_>) -> Size {
         let at = row as usize;

@@ -4,7 +4,7 @@
 //! and it compresses either all messages of a stream or none. Both directions work in steps here, so
 //! that a long message does not hold up the other requests of its thread.
 
-use super::plain::{PREFIX_BYTES, Plain, ended_early, length};
+use super::plain::{Plain, ended_early, length};
 use bytes::{BufMut as _, Bytes, BytesMut};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use http_body::{Body, Frame};
@@ -15,6 +15,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tonic::Status;
 use vicinal_gate::{Answer, Metered, Peeked};
+use vicinal_multiplex::PREFIX_BYTES;
 
 const ENCODING: HeaderName = HeaderName::from_static("grpc-encoding");
 const ACCEPT_ENCODING: HeaderName = HeaderName::from_static("grpc-accept-encoding");
@@ -104,6 +105,11 @@ pub(crate) fn answer(
         Ok(response
             .map(|body| tonic::body::Body::new(Packing { body, rest: Bytes::new(), work: None })))
     })
+}
+
+/// Whether a request or its answer may be compressed.
+pub(super) fn is_named(headers: &HeaderMap) -> bool {
+    headers.contains_key(ENCODING) || accepts_zstd(headers)
 }
 
 fn unknown_encoding() -> vicinal_gate::Response {

@@ -12,6 +12,7 @@ use tonic::server::{Grpc, ServerStreamingService};
 use tonic::{Request, Response, Status, Streaming};
 use vicinal_api::{Sent, Untyped};
 use vicinal_gate::{Answer, Call, Rpc, Shape, Shapes, look};
+use vicinal_observe::Tag;
 use vicinal_service::{Answers, Boxed, Door, Handler, Service, offer_handlers};
 use vicinal_transport::status::status;
 use vicinal_types::{Phase, Result};
@@ -68,13 +69,22 @@ impl Methods {
             let message = messages.message().await?.ok_or_else(missing)?;
             messages.trailers().await?;
             drop(messages);
-            self.run(rpc, Call::take(&mut extensions), message, |method| match method {
-                Method::Unary(begin) => Some(begin),
-                Method::Stream(_) => None,
-            })
-            .await
+            self.answer_once(rpc, Call::take(&mut extensions), message).await
         };
         Box::pin(async move { Ok(answer.await.map_or_else(Status::into_http, reply)) })
+    }
+
+    /// Makes the one message that answers a request, with its prefix.
+    pub(super) fn answer_once(
+        self: Arc<Self>,
+        rpc: Rpc,
+        call: Result<Call>,
+        message: Bytes,
+    ) -> impl Future<Output = Result<Bytes, Status>> + use<> {
+        self.run(rpc, call, message, |method| match method {
+            Method::Unary(begin) => Some(begin),
+            Method::Stream(_) => None,
+        })
     }
 
     /// Weighs a request, and has the half of its method that `half` picks answer it.
@@ -146,10 +156,9 @@ impl ServerStreamingService<Bytes> for Errand {
             Method::Stream(begin) => Some(begin),
             Method::Unary(_) => None,
         });
-        // The connection polls the stream, outside the request's span.
-        let span = tracing::Span::current();
-        let coded =
-            move |item: Result<Sent>| item.map_err(|error| span.in_scope(|| status(&error)));
+        // The connection polls the stream, outside the request's task.
+        let tag = Tag::current();
+        let coded = move |item: Result<Sent>| item.map_err(|error| tag.during(|| status(&error)));
         Box::pin(async move {
             Ok(Response::new(Box::pin(work.await?.map(coded)) as Self::ResponseStream))
         })

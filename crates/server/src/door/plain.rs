@@ -11,9 +11,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tonic::Status;
 use vicinal_gate::{Metered, Peeked};
-
-/// The bytes before a gRPC message: its compression and its length.
-pub(super) const PREFIX_BYTES: usize = 5;
+use vicinal_multiplex::PREFIX_BYTES;
 
 /// One byte in so many of a message must be here before room is made. Those are copied once more.
 const ARRIVED_ONE_IN: usize = 4;

@@ -1,19 +1,17 @@
 //! An answer of one message. tonic would send it as a stream, through a buffer of 8 KiB, which costs a
 //! small answer twice the work.
 
-use super::plain::PREFIX_BYTES;
 use bytes::{BufMut as _, Bytes};
+use http::HeaderValue;
 use http::header::CONTENT_TYPE;
-use http::{HeaderMap, HeaderName, HeaderValue};
 use http_body::{Body, Frame};
 use prost::Message;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use tonic::Status;
 use vicinal_gate::Response;
+use vicinal_multiplex::{PREFIX_BYTES, ok_trailers};
 use vicinal_types::{Error, Result};
-
-const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 
 /// What a body has yet to send.
 enum Rest {
@@ -32,7 +30,9 @@ pub(super) fn framed(answer: &impl Message, bytes_max: usize) -> Result<Bytes> {
 /// The response that sends a [`framed`] answer.
 pub(super) fn reply(message: Bytes) -> Response {
     let mut response = Response::new(tonic::body::Body::new(Rest::Message(message)));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, const { HeaderValue::from_static("application/grpc") });
     response
 }
 
@@ -62,11 +62,7 @@ impl Body for Rest {
                 *self = Self::Trailers;
                 Some(Ok(Frame::data(message)))
             }
-            Self::Trailers => {
-                let mut trailers = HeaderMap::with_capacity(1);
-                trailers.insert(GRPC_STATUS, HeaderValue::from_static("0"));
-                Some(Ok(Frame::trailers(trailers)))
-            }
+            Self::Trailers => Some(Ok(Frame::trailers(ok_trailers()))),
             Self::Nothing => None,
         })
     }

@@ -6,11 +6,13 @@
 mod connection;
 mod cork;
 
-use super::{ACCEPT_PAUSE, STRANGER_WAIT};
+use super::{ACCEPT_PAUSE, CALLS_IDLE, STRANGER_WAIT, Sent};
 use crate::door::GrpcDoor;
 use crate::entrance::Entrance;
 use connection::Connection;
 use cork::Corked;
+use http_body_util::Either;
+use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -21,7 +23,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use tonic::Status;
 use vicinal_config::{Config, duration_ms};
+use vicinal_gate::Response;
+use vicinal_multiplex::{Answerer, Limits};
 use vicinal_transport::Connections;
 use vicinal_transport::Remote;
 use vicinal_transport::{Handshakes, Stream};
@@ -66,6 +71,18 @@ pub(crate) struct GrpcPort {
     entrance: Option<Arc<Entrance>>,
     age: Option<Duration>,
     grace: Duration,
+    carried: Limits,
+}
+
+/// What the requests of one connection share.
+struct Session {
+    door: Arc<GrpcDoor>,
+    remote: Arc<Remote>,
+    answerer: Answerer,
+    /// Its sender is dropped when the connection is asked to leave.
+    staying: watch::Receiver<()>,
+    /// When its age and the grace are over.
+    end: Option<Instant>,
 }
 
 impl GrpcPort {
@@ -93,6 +110,11 @@ impl GrpcPort {
             entrance: parts.entrance,
             age: duration_ms(server.connection_age_ms),
             grace: Duration::from_millis(server.shutdown_grace_ms),
+            carried: Limits {
+                calls_max: limits.max_streams_per_connection as usize,
+                header_bytes_max: limits.header_bytes as usize,
+                idle: CALLS_IDLE,
+            },
         })
     }
 
@@ -196,21 +218,13 @@ impl GrpcPort {
 
     /// Serves one connection until it ends, is too old, or the server stops.
     async fn converse(&self, stream: Stream, remote: Arc<Remote>, mut stop: watch::Receiver<bool>) {
-        let door = Arc::clone(&self.door);
-        let (age, grace, opened) = (self.age.unwrap_or(Duration::MAX), self.grace, Instant::now());
-        let end = opened.checked_add(age.saturating_add(grace));
+        let (age, (stay, staying)) = (self.age.unwrap_or(Duration::MAX), watch::channel(()));
+        let end = Instant::now().checked_add(age.saturating_add(self.grace));
         let unwanted = self.unwanted(Arc::clone(&remote));
-        let service = service_fn(move |request| {
-            let (door, remote) = (Arc::clone(&door), Arc::clone(&remote));
-            // Boxed, or hyper and tokio would copy its kilobytes five times.
-            Box::pin(async move {
-                // A client may ignore the request to leave, to keep a withdrawn certificate.
-                if end.is_some_and(|end| Instant::now() > end) {
-                    return Err("the connection is older than server.connection_age_ms");
-                }
-                Ok(door.answer(request, remote).await)
-            })
-        });
+        let (door, answerer) = (Arc::clone(&self.door), Answerer::new(self.carried));
+        let session = Arc::new(Session { door, remote, answerer, staying, end });
+        // Boxed, or hyper and tokio would copy its kilobytes five times.
+        let service = service_fn(move |request| Box::pin(Arc::clone(&session).answer(request)));
         let (io, cork) = Corked::new(
             Connection::new(stream, self.handshakes.timeout),
             Arc::clone(&self.connections),
@@ -220,6 +234,7 @@ impl GrpcPort {
             ended = cork.drive(connection.as_mut()) => ended,
             () = unwanted => return tracing::debug!("a connection without a caller gave up its place"),
             _ = tokio::time::timeout(age, stopped(&mut stop)) => {
+                drop(stay);
                 connection.as_mut().graceful_shutdown();
                 cork.drive(connection).await
             }
@@ -227,6 +242,38 @@ impl GrpcPort {
         if let Err(error) = ended.and_then(|ended| ended.map_err(std::io::Error::other)) {
             tracing::debug!(%error, "a connection ended early");
         }
+    }
+}
+
+impl Session {
+    async fn answer(
+        self: Arc<Self>,
+        request: http::Request<Incoming>,
+    ) -> Result<http::Response<Sent>, &'static str> {
+        // A client may ignore the request to leave, to keep a withdrawn certificate.
+        if self.end.is_some_and(|end| Instant::now() > end) {
+            return Err("the connection is older than server.connection_age_ms");
+        }
+        if self.door.multiplexes && request.uri().path() == vicinal_multiplex::PATH {
+            return Ok(self.open_stream(request.into_body()).map(Either::Right));
+        }
+        Ok(self.door.answer(request, Arc::clone(&self.remote)).await.map(Either::Left))
+    }
+
+    /// Opens a stream of calls. It holds memory that no budget counts, so strangers get none.
+    fn open_stream(&self, calls: Incoming) -> Response {
+        if self.remote.is_stranger() {
+            return Status::failed_precondition(
+                "a plain call must be let in on this connection first",
+            )
+            .into_http();
+        }
+        let (door, remote, mut staying) =
+            (Arc::clone(&self.door), Arc::clone(&self.remote), self.staying.clone());
+        let leaving = async move { drop(staying.changed().await) };
+        self.answerer.open(calls, leaving, move |asked| {
+            Arc::clone(&door).answer_carried(&asked, Arc::clone(&remote))
+        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! The peer port: accepts the connections of other nodes, and hands on what they send.
 
-use super::ACCEPT_PAUSE;
+use super::{ACCEPT_PAUSE, CALLS_IDLE, Sent};
 use crate::door::GrpcDoor;
 use crate::entrance::Entrance;
 use crate::exchange::{Exchange, unimplemented};
@@ -24,9 +24,12 @@ use vicinal_access::PasswordMemo;
 use vicinal_api::peer::{Empty, Payload};
 use vicinal_engine::Engine;
 use vicinal_gate::Answer;
+use vicinal_multiplex::{Answerer, Asked, Limits, Work};
 use vicinal_transport::Remote;
 use vicinal_transport::status::{answer, status};
-use vicinal_transport::{Caller, Hello, MESSAGE_BYTES_MAX, Peers, Purpose, Verdict, http2};
+use vicinal_transport::{
+    Caller, HEADER_BYTES_MAX, Hello, MESSAGE_BYTES_MAX, Peers, Purpose, STREAMS_MAX, Verdict, http2,
+};
 use vicinal_types::limits;
 
 /// How long a connection may take to prove which node it comes from.
@@ -49,6 +52,14 @@ pub(crate) struct PeerPort {
 struct Session {
     peers: Arc<Peers>,
     caller: Caller,
+}
+
+/// A connection on which another node passes on public requests.
+struct Forwarder {
+    port: Arc<PeerPort>,
+    session: Session,
+    remote: Arc<Remote>,
+    answerer: Answerer,
 }
 
 impl PeerPort {
@@ -137,19 +148,44 @@ impl PeerPort {
             last_password: PasswordMemo::default(),
             node: Some(session.caller.node),
         });
-        let service = service_fn(move |request| {
-            let is_member = session.peers.judge(&session.caller) == Verdict::Member;
-            let (door, remote) = (self.door.load_full().filter(|_| is_member), Arc::clone(&remote));
-            async move {
-                Ok::<_, Infallible>(match door {
-                    Some(door) => door.answer(request, remote).await.map(Either::Left),
-                    None => Status::unavailable("that node takes no requests from this one now")
-                        .into_http::<tonic::body::Body>()
-                        .map(Either::Right),
-                })
-            }
-        });
+        let (calls_max, header_bytes_max) = (STREAMS_MAX as usize, HEADER_BYTES_MAX as usize);
+        let answerer = Answerer::new(Limits { calls_max, header_bytes_max, idle: CALLS_IDLE });
+        let forwarder = Arc::new(Forwarder { port: self, session, remote, answerer });
+        let service = service_fn(move |request| Box::pin(Arc::clone(&forwarder).answer(request)));
         http2().serve_connection(TokioIo::new(stream), service).await.map_err(io::Error::other)
+    }
+}
+
+impl Forwarder {
+    /// Checks the node anew for each request, so that a removal ends open connections too.
+    fn door(&self) -> Result<Arc<GrpcDoor>, Status> {
+        let is_member = self.session.peers.judge(&self.session.caller) == Verdict::Member;
+        let door = self.port.door.load_full().filter(|_| is_member);
+        door.ok_or_else(|| Status::unavailable("that node takes no requests from this one now"))
+    }
+
+    async fn answer(
+        self: Arc<Self>,
+        request: http::Request<Incoming>,
+    ) -> Result<http::Response<Sent>, Infallible> {
+        Ok(match self.door() {
+            Ok(door) if door.multiplexes && request.uri().path() == vicinal_multiplex::PATH => {
+                let this = Arc::clone(&self);
+                let begin = move |asked: Asked<'_>| this.answer_carried(&asked);
+                self.answerer
+                    .open(request.into_body(), std::future::pending(), begin)
+                    .map(Either::Right)
+            }
+            Ok(door) => door.answer(request, Arc::clone(&self.remote)).await.map(Either::Left),
+            Err(status) => status.into_http().map(Either::Right),
+        })
+    }
+
+    fn answer_carried(&self, asked: &Asked<'_>) -> Work {
+        match self.door() {
+            Ok(door) => door.answer_carried(asked, Arc::clone(&self.remote)),
+            Err(status) => Box::pin(async { status.into() }),
+        }
     }
 }
 

@@ -6,6 +6,7 @@ mod audit;
 mod callers;
 mod forwarded;
 mod json;
+mod multiplexed;
 mod names;
 mod rights;
 mod row_rules;

@@ -2,6 +2,8 @@
 
 mod access;
 mod aggregates;
+#[cfg(feature = "jemalloc")]
+mod allocations;
 mod catalogue;
 mod cluster;
 mod door;

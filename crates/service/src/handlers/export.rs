@@ -7,9 +7,9 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{StreamExt as _, StreamMap};
-use tracing::Instrument as _;
 use vicinal_api::v1;
 use vicinal_gate::{Call, Lease, Tokens};
+use vicinal_observe::Tag;
 use vicinal_types::Result;
 
 impl Service {
@@ -27,7 +27,7 @@ impl Service {
         let lease = self.auth.lease(&call.place().record, Tokens::MustStayValid);
         let (sender, receiver) = mpsc::channel(1);
         let pages = Box::pin(pages.map(|(_, page)| page));
-        tokio::spawn(while_allowed(pages, lease, sender).in_current_span());
+        tokio::spawn(Tag::current().scope(while_allowed(pages, lease, sender)));
         Ok(Box::pin(head.chain(ReceiverStream::new(receiver))))
     }
 }

@@ -32,6 +32,7 @@ impl Service {
         scrape.count("vicinal_idle_shards", &[], stats.idle_shards);
         scrape.count("vicinal_closed_shards", &[], self.local.engine.closed_shards().len() as u64);
         self.auth.records.requests.scrape(&mut scrape);
+        self.auth.records.views.scrape(&mut scrape);
         routing(&mut scrape, &self.router);
         numa(&mut scrape, &stats.nodes);
         gpus(&mut scrape, &stats.devices);

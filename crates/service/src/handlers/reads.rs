@@ -4,7 +4,7 @@ use super::Service;
 use super::models::has_texts;
 use crate::convert::{self, Found, Inquiry};
 use crate::route::Read;
-use prost::Message as _;
+use prost::Message;
 use vicinal_api::v1;
 use vicinal_gate::Call;
 use vicinal_types::Result;
@@ -24,7 +24,7 @@ impl Service {
         call: &Call,
         request: v1::SearchRequest,
     ) -> Result<v1::SearchResponse> {
-        self.local.fits(self.inquire(call, Inquiry::of_search(request)).await?.into_search()?)
+        self.hits_fit(call, self.inquire(call, Inquiry::of_search(request)).await?.into_search()?)
     }
 
     pub(crate) async fn search_batch(
@@ -32,7 +32,7 @@ impl Service {
         call: &Call,
         request: v1::SearchBatchRequest,
     ) -> Result<v1::SearchBatchResponse> {
-        self.local.fits(*self.inquire(call, Inquiry::of_batch(request)).await?.batch)
+        self.hits_fit(call, *self.inquire(call, Inquiry::of_batch(request)).await?.batch)
     }
 
     pub(crate) async fn explain(
@@ -41,6 +41,13 @@ impl Service {
         request: v1::ExplainRequest,
     ) -> Result<v1::ExplainResponse> {
         self.local.fits(self.inquire(call, Inquiry::of_explain(request)?).await?.into_plan())
+    }
+
+    /// Refuses hits that are too large for a message, and notes their size.
+    fn hits_fit<M: Message>(&self, call: &Call, answer: M) -> Result<M> {
+        let bytes = answer.encoded_len();
+        call.record().facts.lock().answer_bytes = bytes as u64;
+        self.local.check_answer(bytes).map(|()| answer)
     }
 
     /// The way of every search.
@@ -161,10 +168,10 @@ impl Service {
 }
 
 fn note_search(call: &Call, found: &Found) {
-    let (results, bytes) = (&found.batch.results, found.batch.encoded_len() + found.next.len());
+    let results = &found.batch.results;
     let mut facts = call.record().facts.lock();
     facts.rows = Some(results.iter().map(|hits| hits.scores.len() as u64).sum());
-    (facts.queries, facts.answer_bytes) = (Some(results.len() as u64), bytes as u64);
+    facts.queries = Some(results.len() as u64);
     facts.recall =
         found.batch.report.as_ref().and_then(|report| Some(report.recall.as_ref()?.mean));
 }

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio_stream::wrappers::ReceiverStream;
-use tracing::Instrument as _;
 use vicinal_api::v1;
 use vicinal_gate::Call;
 use vicinal_gate::Tokens;
+use vicinal_observe::Tag;
 use vicinal_snapshots::Job;
 use vicinal_transport::status::{code_of, panic_text};
 use vicinal_types::{Error, Result};
@@ -65,7 +65,7 @@ impl Service {
             drop(sender.send(outcome).await);
             drop(place);
         };
-        tokio::spawn(run.instrument(tracing::Span::current()));
+        tokio::spawn(Tag::current().scope(run));
         Box::pin(ReceiverStream::new(receiver))
     }
 
@@ -82,7 +82,7 @@ impl Service {
             drop(place);
             outcome
         };
-        let task = tokio::spawn(run.instrument(tracing::Span::current()));
+        let task = tokio::spawn(Tag::current().scope(run));
         task.await.unwrap_or_else(|_| Err(shutting_down()))
     }
 
@@ -174,7 +174,7 @@ impl Service {
 async fn guarded<T: Send + 'static>(
     work: impl Future<Output = Result<T>> + Send + 'static,
 ) -> Result<T> {
-    match tokio::spawn(work.in_current_span()).await {
+    match tokio::spawn(Tag::current().scope(work)).await {
         Ok(outcome) => outcome,
         Err(error) if error.is_panic() => {
             let panic = error.into_panic();

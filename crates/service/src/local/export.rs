@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
-use tracing::Instrument as _;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Count, Export, ExportPage, ExportPlace};
 use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_observe::Tag;
 use vicinal_types::{Error, Result, limits};
 
 const IDLE_MAX: Duration = Duration::from_secs(limits::EXPORT_IDLE_S_MAX);
@@ -89,7 +89,7 @@ impl Local {
             _permit: permit,
         };
         let (sender, receiver) = mpsc::channel(1);
-        let pages = tokio::spawn(sending.send_all(sender.clone()).in_current_span());
+        let pages = tokio::spawn(Tag::current().scope(sending.send_all(sender.clone())));
         // A second task reports the failure. The segments are then free while the report waits
         // for a slow client, and a panic cannot look like the end of the rows.
         let report = async move {
@@ -100,7 +100,7 @@ impl Local {
                 drop(sender.send(Err(error)).await);
             }
         };
-        tokio::spawn(report.in_current_span());
+        tokio::spawn(Tag::current().scope(report));
         Ok(Flow { head, pages: vec![Box::pin(ReceiverStream::new(receiver))] })
     }
 }

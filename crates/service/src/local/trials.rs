@@ -8,6 +8,7 @@ use std::sync::Arc;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Trial};
 use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_observe::Tag;
 use vicinal_types::{CollectionId, Error, Result};
 
 /// The last trial of each collection since the server started.
@@ -56,9 +57,9 @@ impl Local {
         let left_out = vicinal_types::IndexSpec { dimensions, ..self.index };
         let trial = collection.prepare_trial(convert::trial_in(request, left_out)?)?;
         let trial = self.trials.add(trial)?;
-        let (engine, span) = (self.engine.clone(), tracing::Span::current());
+        let (engine, tag) = (self.engine.clone(), Tag::current());
         // It outlives the request, and ends by itself when the engine is closed.
-        drop(tokio::task::spawn_blocking(move || span.in_scope(|| engine.run_trial(&trial))));
+        drop(tokio::task::spawn_blocking(move || tag.during(|| engine.run_trial(&trial))));
         Ok(v1::StartTrialResponse {})
     }
 

@@ -12,10 +12,10 @@ use std::time::Duration;
 use tokio_stream::StreamExt as _;
 use tonic::client::Grpc;
 use tonic::metadata::AsciiMetadataValue;
-use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use vicinal_api::{SizedCodec, v1};
 use vicinal_gate::{Call, ForwardHeader, TOOK_US, WORK};
+use vicinal_multiplex::Multiplexed;
 use vicinal_transport::status::error_of;
 use vicinal_types::{Cancel, Error, NodeId, Stopped};
 
@@ -204,8 +204,8 @@ pub(super) async fn export(
     Ok(Response::from_parts(metadata, Flow { head, pages: vec![Box::pin(pages)] }, extensions))
 }
 
-async fn ready(line: Line) -> Result<Grpc<Channel>, Status> {
+async fn ready(line: Line) -> Result<Grpc<Multiplexed>, Status> {
     let mut grpc = Grpc::new(line.channel).max_decoding_message_size(line.message_bytes);
-    grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
+    grpc.ready().await.map_err(Status::from_error)?;
     Ok(grpc)
 }

@@ -2,11 +2,11 @@
 
 use crate::local::{Boxed, Local};
 use std::sync::Arc;
-use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1;
 use vicinal_engine::CollectionHandle;
 use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_multiplex::Multiplexed;
 use vicinal_types::{NodeId, Result};
 
 /// Has all parts of a collection answer a request, and gives at least one answer.
@@ -110,7 +110,7 @@ pub(crate) struct RowFields<'a> {
 /// The way to another node.
 pub(crate) struct Line {
     pub(super) node: NodeId,
-    pub(super) channel: Channel,
+    pub(super) channel: Multiplexed,
     /// The limit of an answer.
     pub(super) message_bytes: usize,
 }

@@ -8,8 +8,8 @@ use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tracing::Instrument as _;
 use vicinal_engine::{PinnedFile, StagedFile, Staging};
+use vicinal_observe::Tag;
 use vicinal_store::{FILES_AT_ONCE, PART_BYTES, Store, Writer};
 use vicinal_types::{Cancel, Error, ErrorKind, Result};
 
@@ -31,7 +31,7 @@ where
             let Some((place, item)) = items.next() else { break };
             let work = work(item);
             let placed = async move { (place, work.await) };
-            running.spawn(placed.instrument(tracing::Span::current()));
+            running.spawn(Tag::current().scope(placed));
         }
         match running.join_next().await {
             Some(Ok((place, Ok(outcome)))) => done.push((place, outcome)),

@@ -17,10 +17,10 @@ const HELLO_BYTES_MAX: usize = 1_024;
 const PART_PAUSE: Duration = Duration::from_millis(5);
 
 /// Requests in flight on one connection between nodes.
-const STREAMS_MAX: u32 = 16_384;
+pub const STREAMS_MAX: u32 = 16_384;
 
 /// The headers of a request that is passed on name its shards, and the claims of its caller.
-const HEADER_BYTES_MAX: u32 = 64 << 10;
+pub const HEADER_BYTES_MAX: u32 = 64 << 10;
 
 /// The start of a node's TLS handshake. Nothing in it is proved yet.
 pub struct Hello {

@@ -18,6 +18,7 @@ use tonic::{Code, Status};
 use vicinal_api::peer::peers_client::PeersClient;
 use vicinal_api::peer::{Empty, Payload};
 use vicinal_engine::{CallLane, Lane};
+use vicinal_multiplex::Multiplexed;
 use vicinal_types::{Error, NodeId, Result, limits};
 
 /// Bytes of a message between nodes: a frame, and room for its field's header.
@@ -53,7 +54,7 @@ pub(super) struct Link {
     entries: Arc<Line>,
     files: Arc<Line>,
     /// For public requests. It runs on the runtime that serves clients.
-    pub(super) requests: Channel,
+    pub(super) requests: Multiplexed,
     pumps: [AbortHandle; 2],
 }
 
@@ -100,7 +101,7 @@ impl Link {
         let files = line("files", PATIENCE.1, 0, FILE_LANE_BYTES_MAX);
         let pumps = [&beat, &entries].map(|line| own.spawn(Arc::clone(line).pump()).abort_handle());
         let _runtime = serving.enter();
-        let requests = target.channel(Purpose::Requests, PATIENCE.0);
+        let requests = Multiplexed::new(target.channel(Purpose::Requests, PATIENCE.0));
         Self { address: target.address.clone(), beat, entries, files, requests, pumps }
     }
 

@@ -1,10 +1,10 @@
 //! The sums over the requests of one second.
 
 use crate::ended::micros;
+use crate::histogram::nanos;
 use crate::record::{Facts, Record};
 use crate::rpc::Rpc;
 use crate::windows::{add_rpc, note_latency};
-use std::time::Duration;
 use tonic::Code;
 use vicinal_api::v1::RpcWindow;
 use vicinal_engine::Notes;
@@ -138,8 +138,4 @@ fn habits(record: &Record, facts: &Facts) -> Option<Habits> {
         }),
         _ => None,
     }
-}
-
-fn nanos(time: Duration) -> u64 {
-    u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }

@@ -1,0 +1,4 @@
+//! Both ends of the stream, over real connections.
+
+mod calls;
+mod echo;
