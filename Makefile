@@ -76,11 +76,12 @@ test-s3: deps ## Tests the store and a far collection against SeaweedFS (from co
 released-check: deps ## Compiles the programs of earlier releases against the client alone
 	cargo check -p vicinal-released --locked
 
-release-check: build-all ## Runs the demo and the end-to-end tests on the shipped profile
+release-check: packages ## Counts the shipped program's instructions (needs valgrind), runs its demos and end-to-end tests
+	benches/request.sh --check $(SHIPPED)
 	$(SHIPPED) demo
 	$(SHIPPED) demo --cluster
 	$(SHIPPED) demo --tier
-	cargo test --workspace --profile dist --locked --no-fail-fast --test e2e
+	BINARY=$(abspath $(SHIPPED)) $(TESTS) --workspace --no-fail-fast --test e2e
 
 upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes back, upgrades again
 	@[ -x '$(OLD)' ] || { echo 'name the program of an earlier release: make upgrade-check OLD=PROGRAM' >&2; exit 2; }
@@ -177,7 +178,8 @@ build-all: deps
 wheel: build-all ## Builds the Python wheel, with the server in it, into dist/
 	deploy/build-packages.sh wheel
 
-packages: build-all ## Builds the wheel, the .deb and the archive into dist/
+packages: deps ## Builds the wheel, the .deb and the archive into dist/, with profile-guided optimisation
+	deploy/pgo/build.sh
 	deploy/build-packages.sh
 
 packages-check: packages ## Installs them in clean roots and from git (slow; root and debootstrap)

@@ -1,17 +1,24 @@
 #!/usr/bin/env bash
-# The cost of a small search: its instructions by part, and its CPU time beside nghttpd's for the same
-# bytes. It takes about two minutes for each program. Run `make wheel` first.
+# The cost of a small request: its instructions by part, one client's latency, and its CPU time beside
+# nghttpd's for the same bytes. It takes about two minutes for each program. Run `make wheel` first.
 #
 #   benches/request.sh PROGRAM...
+#   benches/request.sh --check PROGRAM
 #
+# --check only counts instructions, and fails 5 % above benches/budgets.json.
 # WHEEL names another wheel than that in dist/.
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
-for program in valgrind h2load nghttpd; do
+script=request_costs.py needed=(valgrind h2load nghttpd)
+if [[ ${1:-} == --check ]]; then
+    script=request_parts.py needed=(valgrind)
+    shift
+fi
+for program in "${needed[@]}"; do
     command -v "$program" >/dev/null ||
         { echo "$program is missing: apt-get install valgrind nghttp2-client nghttp2-server" >&2; exit 1; }
 done
 tools=$("$tree/deploy/python-env.sh" python-bench "$tree/benches/python/requirements.txt")
 wheels=("$tree"/dist/*.whl)
-"$tools/bin/pip" install --quiet --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
-"$tools/bin/python" "$tree/benches/python/request_costs.py" "$@"
+"$tools/bin/pip" install --quiet --disable-pip-version-check --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
+"$tools/bin/python" -B "$tree/benches/python/$script" "$@"

@@ -1,6 +1,7 @@
 """The cost of a search of 100 rows, by part and beside nghttpd. Run by benches/request.sh."""
 
 import argparse
+import json
 import os
 import re
 import socket
@@ -8,67 +9,45 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
 from statistics import median, quantiles
+from timeit import repeat
 
+import numpy as np
 import vicinal
 from http_rates import field
+from request_parts import print_parts, run
 from version_costs import VECTORS, cpu_ns, serve
 
 SEARCH = "a search of 100 rows"
-COUNTED_REQUESTS = 2_000
 ROUNDS = 15
 CLIENTS = 8
 TIMED_REQUESTS = 4_000
 CALL = "vicinal.v1.Search/Search"
 FLOOR = "nghttpd"
-# A function belongs to the first part that its name fits. What was inlined counts for its caller.
-PARTS = {
-    "the allocator": r"rjem|tcache|arena|rallocx|__rust_(de|re)?alloc|raw_vec",
-    "copies of memory": r"mem(cpy|move|set)",
-    "the scan": r"vicinal_(index|distance)",
-    "view, plan and answer": r"vicinal_(engine|segment|planner|shard|filter|types)|arrow",
-    "the handler": r"vicinal_service",
-    "the gate, metrics and logs": r"vicinal_(gate|access|observe)|metrics|tracing|quanta|nu_ansi",
-    "protobuf and gRPC": r"vicinal_(api|server)|prost|tonic",
-    "HTTP/2": r"\b(h2|hyper|http|http_body_util|bytes|tokio_util)::",
-    "tokio": r"tokio|mio::",
-    "the standard library and the rest": r"",
-}
+LATENCY_REQUESTS = 1_000
 
-Load = tuple[int, Callable[[], object]]
-"""A server's process, and what sends it the requests of one round."""
+Load = Callable[[], float]
+"""Sends the requests of one round, and gives the server's CPU microseconds for each."""
 
 
-def instructions(program: str) -> Counter[str]:
-    """Counts the threads that read requests, where such a search runs. Others work by the clock."""
-    parts: Counter[str] = Counter()
-    with tempfile.TemporaryDirectory() as folder:
-        flags = ["--tool=callgrind", "--separate-threads=yes", f"--callgrind-out-file={folder}/of"]
-        flags += ["--compress-strings=no", "--compress-pos=no"]
-        with serve(["valgrind", *flags, program]) as server:
-            for times, order in [(300, "--zero"), (COUNTED_REQUESTS, "--dump")]:
-                for _ in range(times):
-                    server.requests[SEARCH]()
-                run("callgrind_control", order, str(server.process))
-        threads = [text for path in Path(folder).glob("of.1-*") if "h2::" in (text := path.read_text())]
-    if not threads:
-        sys.exit(f"{program} has no symbols")
-    # The line behind `calls=` has the cost of the callee.
-    for function in re.sub(r"\ncalls=.*\n.*", "", "".join(threads)).split("\nfn=")[1:]:
-        name, _, lines = function.partition("\n")
-        part = next(part for part, names in PARTS.items() if re.search(names, name))
-        parts[part] += sum(map(int, re.findall(r"^\d+ (\d+)$", lines, re.MULTILINE)))
-    return parts
+def timed(process: int, send: Callable[[], object]) -> float:
+    before = cpu_ns(process)
+    send()
+    return (cpu_ns(process) - before) / 1e3 / TIMED_REQUESTS
 
 
-def run(*command: str) -> str:
-    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+def rust_calls(program: str, address: str, queries: Path) -> float:
+    line = [program, "bench", "load", "--address", address, "-c", "searched", "--query", str(queries)]
+    report = json.loads(run(*line, "--clients", str(CLIENTS), "--seconds", "0.5", "--json"))
+    if report["errors"]:
+        sys.exit(f"not all requests succeeded: {report['errors']}")
+    return float(report["server_cpu_us_per_query"])
 
 
 def plain_calls(address: str, body: Path) -> None:
@@ -124,35 +103,41 @@ def cpu_times(programs: list[str], servers: set[int], clients: set[int]) -> dict
         body = folder / "body"
         body.write_bytes(b"\0" + len(message).to_bytes(4, "big") + message)
         process, address = stack.enter_context(floor(folder, pinned))
-        loads: dict[str, Load] = {FLOOR: (process, partial(plain_calls, address, body))}
+        loads: dict[str, Load] = {FLOOR: partial(timed, process, partial(plain_calls, address, body))}
+        np.save(queries := folder / "queries.npy", VECTORS[:1])
         for program in programs:
             process, address, _ = stack.enter_context(serve([*pinned, program]))
             own = [stack.enter_context(vicinal.connect(address))["searched"] for _ in range(CLIENTS)]
-            loads[f"{program}, by h2load"] = (process, partial(plain_calls, address, body))
-            loads[f"{program}, from Python"] = (process, partial(own_calls, own))
+            loads[f"{program}, by h2load"] = partial(timed, process, partial(plain_calls, address, body))
+            loads[f"{program}, from Rust"] = partial(rust_calls, program, address, queries)
+            loads[f"{program}, from Python"] = partial(timed, process, partial(own_calls, own))
         times: dict[str, list[float]] = defaultdict(list)
         for number in range(ROUNDS):
             print(f"round {number + 1} of {ROUNDS}", file=sys.stderr)
-            for name, (process, load) in list(loads.items())[:: -1 if number % 2 else 1]:
-                before = cpu_ns(process)
-                load()
-                times[name].append((cpu_ns(process) - before) / 1e3 / TIMED_REQUESTS)
+            for name, load in list(loads.items())[:: -1 if number % 2 else 1]:
+                times[name].append(load())
     return times
 
 
-def print_parts(programs: list[str]) -> None:
-    counts = [instructions(program) for program in programs]
-    print(f"| instructions | {' | '.join(programs)} |\n|---|{'--:|' * len(programs)}")
-    rows = {part: [parts[part] for parts in counts] for part in PARTS}
-    for part, row in (rows | {"all": [parts.total() for parts in counts]}).items():
-        print(f"| {part} | {' | '.join(f'{count / COUNTED_REQUESTS:,.0f}' for count in row)} |")
+def latencies(programs: list[str]) -> dict[str, list[float]]:
+    """The median microseconds that one Python client waits, in each round."""
+    times: dict[str, list[float]] = defaultdict(list)
+    with ExitStack() as stack:
+        servers = {program: stack.enter_context(serve([program])) for program in programs}
+        for number in range(ROUNDS):
+            for program in programs[:: -1 if number % 2 else 1]:
+                waits = repeat(servers[program].requests[SEARCH], number=1, repeat=LATENCY_REQUESTS)
+                times[program].append(median(waits) * 1e6)
+    return times
 
 
 def print_times(title: str, times: dict[str, list[float]]) -> None:
-    print(f"\n| {title} | CPU µs | ÷ {FLOOR} | its quartiles |\n|---|--:|--:|--:|")
+    """Compares each row with the first."""
+    first = next(iter(times.values()))
+    print(f"\n| {title} | µs | ÷ the first | its quartiles |\n|---|--:|--:|--:|")
     for name, own in times.items():
-        low, ratio, high = quantiles(one / other for one, other in zip(own, times[FLOOR], strict=True))
-        print(f"| {name} | {median(own):.0f} | {ratio:.1f} | {low:.1f} to {high:.1f} |", flush=True)
+        low, ratio, high = quantiles(one / other for one, other in zip(own, first, strict=True))
+        print(f"| {name} | {median(own):.0f} | {ratio:.2f} | {low:.2f} to {high:.2f} |", flush=True)
 
 
 def main() -> None:
@@ -161,10 +146,12 @@ def main() -> None:
     programs, cores = parser.parse_args().programs, os.sched_getaffinity(0)
     if len(cores) < 2:
         sys.exit("this needs two cores")
-    print_parts(programs)
-    print_times("all on the same cores", cpu_times(programs, cores, cores))
+    for program in programs:
+        print_parts(program)
+    print_times("one client's latency", latencies(programs))
+    print_times("CPU time, all on the same cores", cpu_times(programs, cores, cores))
     own = {min(cores)}
-    print_times("the server on its own core", cpu_times(programs, own, cores - own))
+    print_times("CPU time, the server on its own core", cpu_times(programs, own, cores - own))
 
 
 if __name__ == "__main__":
