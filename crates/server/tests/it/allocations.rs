@@ -29,8 +29,9 @@ fn small_requests_allocate_no_more_than_their_budget() {
         assert!(ran.status.success() && said.contains("1 passed"), "{said}");
         return;
     }
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/budgets.json");
     let budgets: serde_json::Value =
-        serde_json::from_str(include_str!("../../../../benches/budgets.json")).unwrap();
+        serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
     let counts = counts();
     for (request, count) in counts {
         let budget = budgets["allocations"][request].as_f64().unwrap();
