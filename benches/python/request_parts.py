@@ -21,6 +21,8 @@ WARMING_REQUESTS = 300
 BUDGETS = Path(__file__).parent.parent / "budgets.json"
 # A request may take this much more than its budget.
 TOLERANCE = 1.05
+# A part may take so many more beyond that, because inlining moves instructions between parts.
+MOVED = 1_500
 # A function belongs to the first part that its name fits. What was inlined counts for its caller.
 PARTS = {
     "the allocator": r"rjem|tcache|arena|rallocx|__rust_(de|re)?alloc|raw_vec",
@@ -99,8 +101,13 @@ def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("program", type=os.path.abspath, help="the program of the packages")
     found = print_parts(parser.parse_args().program)
-    budgets: dict[str, int] = json.loads(BUDGETS.read_text())["instructions"]
-    over = [name for name, budget in budgets.items() if found[name][ALL] > TOLERANCE * budget]
+    budgets: dict[str, Parts] = json.loads(BUDGETS.read_text())["instructions"]
+    over = [
+        f"{name} ({part})"
+        for name, parts in budgets.items()
+        for part, budget in parts.items()
+        if found[name][part] > TOLERANCE * budget + MOVED * (part != ALL)
+    ]
     if over:
         sys.exit(f"above {BUDGETS}: {', '.join(over)}; a commit that raises it gives the reason")
 

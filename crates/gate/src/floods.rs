@@ -20,6 +20,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+use vicinal_multiplex::Prepared;
 use vicinal_transport::Remote;
 use vicinal_types::Clock;
 
@@ -70,6 +71,8 @@ struct Limit {
 /// What the excess of a flood is answered with, and what counts it.
 pub(crate) struct Refusal {
     pub(crate) headers: HeaderMap,
+    /// The same for a call on a stream.
+    pub(crate) carried: Prepared,
     pub(crate) counters: [Counter; 3],
 }
 

@@ -41,7 +41,7 @@ use tonic::{Code, Status};
 use vicinal_api::v1;
 use vicinal_config::Config;
 use vicinal_engine::{Engine, KeyQuota, OVERLOADED};
-use vicinal_multiplex::{grpc_timeout, whole_message};
+use vicinal_multiplex::{Prepared, grpc_timeout, whole_message};
 use vicinal_observe::Tag;
 use vicinal_transport::Remote;
 use vicinal_transport::status::{code_name, corrected, error_of, is_ours, panic_text, status};
@@ -191,8 +191,10 @@ impl Gate {
         let refusal = status(&Error::exhausted(OVERLOADED).retry_after(wait));
         let [requests, errors] = self.auth.records.requests.refusals(rpc);
         let of_clients = Views::client_requests(rpc, Code::ResourceExhausted);
+        let headers = refusal.into_http::<()>().into_parts().0.headers;
         Refusal {
-            headers: refusal.into_http::<()>().into_parts().0.headers,
+            carried: Prepared::new(&headers),
+            headers,
             counters: [requests, errors, of_clients],
         }
     }

@@ -5,12 +5,15 @@
 
 mod outbox;
 
-use crate::format::{CALLS_MAX, Call, Fault, GRPC, HEADER_BYTES_MAX, Messages, ok_trailers};
+use crate::format::{
+    CALLS_MAX, Call, Fault, GRPC, HEADER_BYTES_MAX, Headers, Messages, Reply, ok_trailers,
+};
 use bytes::Bytes;
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
 use http_body::{Body, Frame};
 use outbox::Outbox;
+use prost::Message as _;
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -25,6 +28,18 @@ const STREAMS_MAX: usize = 16;
 
 /// What answers a call. It is dropped if the call is given up.
 pub type Work = Pin<Box<dyn Future<Output = Answered> + Send>>;
+
+/// What becomes of a call.
+pub enum Begun {
+    /// It is let in.
+    Work(Work),
+    /// It is turned away, and gets no task.
+    Refused(Prepared),
+}
+
+/// A failure that is encoded once, for many calls.
+#[derive(Clone)]
+pub struct Prepared(Bytes);
 
 /// A call that has come.
 pub struct Asked<'a> {
@@ -104,6 +119,17 @@ impl From<Status> for Answered {
     }
 }
 
+impl Prepared {
+    /// `headers` have the status.
+    pub fn new(headers: &HeaderMap) -> Self {
+        Self(
+            Reply { headers: Some(Headers::of(headers)), ..Reply::default() }
+                .encode_to_vec()
+                .into(),
+        )
+    }
+}
+
 impl Answerer {
     /// One without streams.
     pub fn new(limits: Limits) -> Self {
@@ -115,7 +141,7 @@ impl Answerer {
         &self,
         calls: impl Body<Data = Bytes> + Send + Unpin + 'static,
         closing: impl Future<Output = ()> + Send + 'static,
-        begin: impl FnMut(Asked<'_>) -> Work + Send + Unpin + 'static,
+        begin: impl FnMut(Asked<'_>) -> Begun + Send + Unpin + 'static,
     ) -> http::Response<tonic::body::Body> {
         let Ok(place) = Arc::clone(&self.places).try_acquire_owned() else {
             let text =
@@ -149,7 +175,7 @@ impl Answerer {
     }
 }
 
-impl<B: Body<Data = Bytes> + Unpin, F: FnMut(Asked<'_>) -> Work> Replies<B, F> {
+impl<B: Body<Data = Bytes> + Unpin, F: FnMut(Asked<'_>) -> Begun> Replies<B, F> {
     /// Begins the calls that have come. Each gets a task, so that all cores share them. Only a call that
     /// is alone begins here, and most of those end here too.
     fn read(&mut self, cx: &mut Context<'_>) {
@@ -224,11 +250,14 @@ impl<B: Body<Data = Bytes> + Unpin, F: FnMut(Asked<'_>) -> Work> Replies<B, F> {
             self.path = String::from_utf8_lossy(&call.path).into_owned();
         }
         self.id = call.id;
-        Ok(Some((self.begin)(Asked {
-            path: &self.path,
-            headers: &self.headers,
-            message: call.message,
-        })))
+        let asked = Asked { path: &self.path, headers: &self.headers, message: call.message };
+        Ok(match (self.begin)(asked) {
+            Begun::Work(work) => Some(work),
+            Begun::Refused(refusal) => {
+                self.outbox.refuse(self.id, &refusal);
+                None
+            }
+        })
     }
 
     /// Gives the last call a task.
@@ -283,7 +312,7 @@ impl<B: Body<Data = Bytes> + Unpin, F: FnMut(Asked<'_>) -> Work> Replies<B, F> {
     }
 }
 
-impl<B: Body<Data = Bytes> + Unpin, F: FnMut(Asked<'_>) -> Work + Unpin> Body for Replies<B, F> {
+impl<B: Body<Data = Bytes> + Unpin, F: FnMut(Asked<'_>) -> Begun + Unpin> Body for Replies<B, F> {
     type Data = Bytes;
     type Error = Status;
 

@@ -44,7 +44,7 @@ const CARRIED: [&str; 8] = [
 ];
 
 /// A stream is opened when two answers come within this time. Rarer calls would not pay for it.
-const BUSY: Duration = Duration::from_secs(5);
+const BUSY: Duration = Duration::from_secs(1);
 
 /// How long a stream may take to open, and the least time between two attempts that fail. The server may be
 /// upgraded meanwhile.

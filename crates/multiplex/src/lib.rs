@@ -13,7 +13,7 @@ mod caller;
 mod format;
 mod timeout;
 
-pub use answerer::{Answered, Answerer, Asked, Limits, Work};
+pub use answerer::{Answered, Answerer, Asked, Begun, Limits, Prepared, Work};
 pub use caller::{Ahead, Multiplexed};
 pub use format::{PART_BYTES_MAX, PATH, PREFIX_BYTES, ok_trailers, whole_message};
 pub use timeout::grpc_timeout;

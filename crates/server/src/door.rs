@@ -22,7 +22,7 @@ use vicinal_gate::{
     ShortRequest,
 };
 use vicinal_milvus::MilvusDoor;
-use vicinal_multiplex::{Asked, PART_BYTES_MAX, Work};
+use vicinal_multiplex::{Asked, Begun, PART_BYTES_MAX};
 use vicinal_service::Service;
 use vicinal_transport::Remote;
 
@@ -100,11 +100,19 @@ impl GrpcDoor {
     }
 
     /// Answers a call of a stream.
-    pub(crate) fn answer_carried(self: Arc<Self>, asked: &Asked<'_>, remote: Arc<Remote>) -> Work {
-        let (rpc, headers, message) =
-            (Rpc::of(asked.path), Arc::clone(asked.headers), owned(&asked.message));
+    pub(crate) fn answer_carried(
+        self: &Arc<Self>,
+        asked: &Asked<'_>,
+        remote: &Arc<Remote>,
+    ) -> Begun {
+        let rpc = Rpc::of(asked.path);
         self.carried.increment(1);
-        Box::pin(async move {
+        if let Some(refusal) = self.gate.excess(rpc, remote, asked) {
+            return Begun::Refused(refusal);
+        }
+        let (door, remote) = (Arc::clone(self), Arc::clone(remote));
+        let (headers, message) = (Arc::clone(asked.headers), owned(&asked.message));
+        Begun::Work(Box::pin(async move {
             if !rpc.may_be_short() {
                 return Status::unimplemented(
                     "the stream does not carry this method; send a plain call",
@@ -112,8 +120,8 @@ impl GrpcDoor {
                 .into();
             }
             let request = ShortRequest { rpc, remote, headers: &headers, message };
-            self.gate.answered(self.answer_short(request).await)
-        })
+            door.gate.answered(door.answer_short(request).await)
+        }))
     }
 
     fn answer_short(&self, request: ShortRequest<'_>) -> impl Future<Output = Outcome> {

@@ -42,8 +42,8 @@ impl Dispatcher<'_> {
         match request.plan(Threads::One) {
             Err(error) => done(Err(error)),
             Ok(plan) => match plan.placement(evaluation_nanos) {
-                Placement::Inline => done(plan.run_here(Threads::One)),
-                Placement::Pool | Placement::Spread(_) => self.submit(plan, done),
+                Placement::Inline if !self.scans.wants(&plan) => done(plan.run_here(Threads::One)),
+                _ => self.submit(plan, done),
             },
         }
     }

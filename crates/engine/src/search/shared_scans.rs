@@ -1,6 +1,9 @@
 //! Combines scans of the same rows from several callers. When a scan gets a thread, it also answers
 //! the waiting scans that are like it, so the rows are read only once. No scan waits for others to
 //! arrive.
+//!
+//! A short scan runs on the calling thread, where it meets no other. So in a *crowd* it comes here too.
+//! A crowd begins when a request has waited for the calling thread, and ends when scans stay alone.
 
 use super::Plan;
 use crate::request::{Done, Search, SearchAnswer, SearchReport};
@@ -8,20 +11,30 @@ use crate::resources::queues::{Queues, Ticket};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use vicinal_exec::Permit;
 use vicinal_segment::Question;
-use vicinal_types::{Cancel, Error, Result, VectorInput};
+use vicinal_types::{Cancel, Error, Phase, Result, VectorInput};
 
 /// Maximum total rows wanted by combined searches, because their answers are built at the same
 /// time.
 const ROWS_MAX: usize = 4_096;
+
+/// A shorter scan saves less in company than the way to the pool and back costs.
+const CROWD_NANOS_MIN: u64 = 50_000;
+
+/// A crowd ends when so many scans in a row have found no company.
+const LONE_SCANS_MAX: u32 = 8;
 
 /// Scans that wait for their turn on the search pool.
 #[derive(Default)]
 pub(crate) struct WaitingScans {
     /// Rank: a leaf.
     state: Mutex<State>,
+    /// The lone scans that would end the crowd. 0 without one.
+    crowd: AtomicU32,
 }
 
 #[derive(Default)]
@@ -35,6 +48,22 @@ struct State {
 type Scan = (Plan, Done<SearchAnswer>);
 
 impl WaitingScans {
+    /// Whether a search that is short enough for the calling thread should look for company instead.
+    pub(super) fn wants(&self, plan: &Plan) -> bool {
+        if plan.estimated_nanos < CROWD_NANOS_MIN {
+            return false;
+        }
+        if plan.journal.as_ref().is_some_and(|of| !of.time(Phase::Wait).is_zero()) {
+            self.crowd.store(LONE_SCANS_MAX, Relaxed);
+        }
+        self.crowd.load(Relaxed) > 0 && plan.is_shareable()
+    }
+
+    fn note_pass(&self, has_company: bool) {
+        let next = |left: u32| if has_company { LONE_SCANS_MAX } else { left - 1 };
+        let _is_calm = self.crowd.fetch_update(Relaxed, Relaxed, |of| (of > 0).then(|| next(of)));
+    }
+
     fn add(&self, scan: Scan) -> u64 {
         let mut state = self.state.lock();
         state.next += 1;
@@ -95,6 +124,7 @@ impl WaitingScans {
         queues.submit(ticket, Box::new(refused), move |permit, _| {
             let Some(first) = waiting.take(number) else { return };
             let others = waiting.take_alike(&first.0);
+            waiting.note_pass(!others.is_empty());
             if others.is_empty() {
                 return first.0.run(Some(permit), first.1);
             }

@@ -46,7 +46,12 @@ fn enter<'a>(floods: &'a Floods, key: &'static str, body: &[u8]) -> Option<Membe
 }
 
 fn refusal() -> Refusal {
-    Refusal { headers: HeaderMap::new(), counters: [(); 3].map(|()| Counter::noop()) }
+    let headers = HeaderMap::new();
+    Refusal {
+        carried: Prepared::new(&headers),
+        headers,
+        counters: [(); 3].map(|()| Counter::noop()),
+    }
 }
 
 /// A queue has refused the sixth search in flight.

@@ -14,7 +14,7 @@ use http::HeaderMap;
 use std::pin::pin;
 use std::sync::Arc;
 use tonic::Status;
-use vicinal_multiplex::{Answered, PREFIX_BYTES};
+use vicinal_multiplex::{Answered, Asked, PREFIX_BYTES, Prepared};
 use vicinal_observe::Tag;
 use vicinal_transport::Remote;
 use vicinal_transport::status::{corrected, status};
@@ -43,6 +43,13 @@ struct Passed {
 }
 
 impl Gate {
+    /// The refusal of a call on a stream, if it is the excess of a flood. Nothing was built for it yet.
+    pub fn excess(&self, rpc: Rpc, remote: &Remote, asked: &Asked<'_>) -> Option<Prepared> {
+        let refusal =
+            self.enter_flood(rpc, remote, asked.headers, || Some(&asked.message)).err()?;
+        Some(refusal.carried.clone())
+    }
+
     /// Lets a request in, and has `handle` make the answer's message with its prefix.
     pub async fn answer_short<F>(
         &self,

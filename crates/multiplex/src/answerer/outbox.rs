@@ -1,8 +1,9 @@
 //! The answers that wait to be sent. Small ones go first, and large ones take turns by parts.
 
-use super::Answered;
-use crate::format::{Headers, PART_BYTES_MAX, Reply, put};
+use super::{Answered, Prepared};
+use crate::format::{Headers, PART_BYTES_MAX, Reply, put, put_prefix};
 use bytes::Bytes;
+use prost::Message as _;
 use std::collections::VecDeque;
 
 #[derive(Default)]
@@ -20,6 +21,14 @@ impl Outbox {
         } else {
             self.large.push_back((id, answered));
         }
+    }
+
+    /// Protobuf merges messages that follow each other, so only the id is encoded.
+    pub(super) fn refuse(&mut self, id: u64, Prepared(rest): &Prepared) {
+        let start = Reply { id, ..Reply::default() };
+        put_prefix(start.encoded_len() + rest.len(), &mut self.encoded);
+        start.encode_raw(&mut self.encoded);
+        self.encoded.extend_from_slice(rest);
     }
 
     /// Says that no call above this id will be begun.

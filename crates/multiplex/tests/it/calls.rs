@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tonic::{Code, Status};
-use vicinal_multiplex::{Answered, Answerer, Asked, Limits, Multiplexed, PART_BYTES_MAX, Work};
+use vicinal_multiplex::{Answered, Answerer, Asked, Begun, Limits, Multiplexed, PART_BYTES_MAX};
 
 #[tokio::test]
 async fn each_call_has_its_own_path_headers_and_outcome() {
@@ -31,6 +31,16 @@ async fn each_call_has_its_own_path_headers_and_outcome() {
     assert_eq!((failed.code(), failed.message()), (Code::NotFound, "so it says"));
     assert_eq!(call(channel.clone(), request(GET, "")).await.unwrap(), "");
     assert_eq!(call(channel, request(GET, "long")).await.unwrap(), long());
+}
+
+#[tokio::test]
+async fn a_prepared_refusal_reaches_its_own_call() {
+    let (_, channel) = Echo::with_stream().await;
+    let send = |message| call(channel.clone(), request(GET, message));
+    let (first, excess, last) = tokio::join!(send("a"), send("excess"), send("b"));
+    assert_eq!([first, last].map(|answer| answer.expect("an answer")), ["a", "b"]);
+    let refusal = tonic::Status::from_error(excess.expect_err("a refusal"));
+    assert_eq!((refusal.code(), refusal.message()), (tonic::Code::ResourceExhausted, "too many"));
 }
 
 #[tokio::test]
@@ -132,11 +142,9 @@ async fn while_streams_close_every_call_is_begun_once_and_gets_its_own_answer() 
 fn replies(calls: &[&[u8]], answerer: &Answerer) -> http::Response<tonic::body::Body> {
     let body = calls.iter().flat_map(|call| framed(call).into_inner().expect("bytes"));
     let mut answers = [long(), Bytes::from("the small one")].into_iter();
-    let begin = move |_: Asked<'_>| -> Work {
-        Box::pin(std::future::ready(Answered {
-            headers: None,
-            message: answers.next().unwrap_or_default(),
-        }))
+    let begin = move |_: Asked<'_>| {
+        let message = answers.next().unwrap_or_default();
+        Begun::Work(Box::pin(std::future::ready(Answered { headers: None, message })))
     };
     answerer.open(Full::new(Bytes::from_iter(body)), std::future::pending(), begin)
 }

@@ -18,12 +18,14 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::{Service as _, StdError};
 use tonic::transport::{Channel, Endpoint};
-use vicinal_multiplex::{Answered, Answerer, Asked, Limits, Multiplexed, PATH, PREFIX_BYTES, Work};
+use vicinal_multiplex::{
+    Answered, Answerer, Asked, Begun, Limits, Multiplexed, PATH, PREFIX_BYTES, Prepared, Work,
+};
 
 pub(crate) const CALLS_MAX: usize = 8;
 pub(crate) const GET: &str = "/vicinal.v1.Rows/Get";
 
-/// The commands are `hold`, `fail`, `long`, and anything else to have it sent back.
+/// The commands are `hold`, `fail`, `long`, `excess`, and anything else to have it sent back.
 pub(crate) struct Echo {
     pub(crate) seen: Mutex<Vec<Seen>>,
     /// Each `hold` waits for a permit.
@@ -112,8 +114,12 @@ impl Echo {
         };
         let mut closing = self.closing.subscribe();
         let closing = async move { drop(closing.changed().await) };
-        Ok(Answerer::new(limits)
-            .open(body, closing, move |asked| Arc::clone(&self).begin(asked, true)))
+        let refusal = Status::resource_exhausted("too many").into_http::<()>();
+        let refusal = Prepared::new(refusal.headers());
+        Ok(Answerer::new(limits).open(body, closing, move |asked| match &asked.message[..] {
+            b"excess" => Begun::Refused(refusal.clone()),
+            _ => Begun::Work(Arc::clone(&self).begin(asked, true)),
+        }))
     }
 
     fn begin(

@@ -271,9 +271,7 @@ impl Session {
         let (door, remote, mut staying) =
             (Arc::clone(&self.door), Arc::clone(&self.remote), self.staying.clone());
         let leaving = async move { drop(staying.changed().await) };
-        self.answerer.open(calls, leaving, move |asked| {
-            Arc::clone(&door).answer_carried(&asked, Arc::clone(&remote))
-        })
+        self.answerer.open(calls, leaving, move |asked| door.answer_carried(&asked, &remote))
     }
 }
 

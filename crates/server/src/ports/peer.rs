@@ -24,7 +24,7 @@ use vicinal_access::PasswordMemo;
 use vicinal_api::peer::{Empty, Payload};
 use vicinal_engine::Engine;
 use vicinal_gate::Answer;
-use vicinal_multiplex::{Answerer, Asked, Limits, Work};
+use vicinal_multiplex::{Answerer, Asked, Begun, Limits};
 use vicinal_transport::Remote;
 use vicinal_transport::status::{answer, status};
 use vicinal_transport::{
@@ -181,10 +181,10 @@ impl Forwarder {
         })
     }
 
-    fn answer_carried(&self, asked: &Asked<'_>) -> Work {
+    fn answer_carried(&self, asked: &Asked<'_>) -> Begun {
         match self.door() {
-            Ok(door) => door.answer_carried(asked, Arc::clone(&self.remote)),
-            Err(status) => Box::pin(async { status.into() }),
+            Ok(door) => door.answer_carried(asked, &self.remote),
+            Err(status) => Begun::Work(Box::pin(async { status.into() })),
         }
     }
 }

@@ -6,13 +6,13 @@ use parking_lot::{Condvar, Mutex};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 use vicinal_engine::{
-    Aggregate, Count, Engine, EngineOptions, GroupOrder, RowFilter, Scroll, Search, SearchAnswer,
-    Write,
+    Aggregate, Count, Engine, EngineOptions, GroupOrder, Journal, RowFilter, Scroll, Search,
+    SearchAnswer, Terms, Write,
 };
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, Clock, Effort, Error, ErrorKind, IndexKind, IndexSpec, Metric, Result, SystemClock,
-    TestClock, VectorInput,
+    Cancel, Clock, Effort, Error, ErrorKind, IndexKind, IndexSpec, Metric, Phase, Result,
+    SystemClock, TestClock, VectorInput,
 };
 
 const SEGMENTS: i64 = 4;
@@ -267,6 +267,35 @@ fn a_flood_of_one_database_lets_the_search_of_another_pass() {
 #[test]
 fn scans_of_the_same_rows_that_wait_go_together_and_answer_as_alone() {
     [1, 3].into_iter().for_each(check_shared_scans);
+}
+
+#[test]
+fn short_scans_go_to_the_pool_from_a_wait_until_they_stay_alone() {
+    let engine = Engine::open(options(Arc::new(SimDisk::new(5)))).expect("an empty disk");
+    engine.create_collection("", sharded(1), None).expect("a right declaration");
+    insert(&engine, &range(0..3_000), 0).expect("an insert");
+    flush(&engine);
+    let clock = Arc::new(TestClock::default());
+    // Says whether it ran on this thread, and its predicted time.
+    let run = |queries, wait_ms| {
+        let journal = Arc::new(Journal::new(clock.clone()));
+        clock.advance(Duration::from_millis(wait_ms));
+        journal.lap(Phase::Wait);
+        let terms = Terms { journal: Some(Arc::clone(&journal)), ..Terms::default() };
+        let (sender, receiver) = mpsc::channel();
+        let done = move |answer: Result<_>| {
+            sender.send(answer.map(|_| std::thread::current().id())).expect("the test waits");
+        };
+        let collection = engine.collection("", NAME).expect("it is there").on_terms(terms);
+        collection.search(search(queries, false), Cancel::never(), Box::new(done));
+        let thread = receiver.recv().expect("an outcome").expect("an answer");
+        (thread == std::thread::current().id(), journal.read(|notes| notes.predicted_nanos))
+    };
+    let queries = (1..1_000).find(|queries| run(*queries, 0).1 > 60_000).expect("a longer scan");
+    let waits = [0, 20, 0, 0, 0, 0, 0, 0, 0, 0];
+    let are_here = waits.map(|wait_ms| run(queries, wait_ms).0);
+    assert_eq!(are_here, std::array::from_fn(|at| at == 0 || at == 9));
+    engine.close();
 }
 
 fn check_shared_scans(shards: u32) {
