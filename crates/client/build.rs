@@ -11,7 +11,7 @@ use std::path::Path;
 /// The messages of the private module `unfrozen`: those that can hold sparse vectors, trees or keys.
 const UNFROZEN: &str = "Vectors ColumnValues RowBatch InsertRequest UpsertRequest UpdateRequest \
     DeleteRequest GetRequest GetResponse ScrollResponse ExportResponse Query Nearest Recommend \
-    Examples SearchRequest SearchBatchRequest ExplainRequest Hits SearchResponse SearchBatchResponse";
+    Rerank AggregateRequest Examples SearchRequest SearchBatchRequest ExplainRequest Hits SearchResponse SearchBatchResponse";
 
 /// The fields that are shared instead of copied.
 const BYTES: [&str; 2] = [".vicinal.v1.Vectors.packed", ".vicinal.v1.MultiVectors.packed"];

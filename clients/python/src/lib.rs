@@ -36,6 +36,27 @@ mod _native {
         vicinal_client::column_name(wanted)
     }
 
+    /// The id, heading, text and start of each chunk. Without `count`, tokens are estimated.
+    #[pyo3::pyfunction]
+    #[pyo3(signature = (name, text, sizes, is_markdown, count))]
+    fn chunks(
+        name: &str,
+        text: &str,
+        sizes: [usize; 2],
+        is_markdown: bool,
+        count: Option<&pyo3::Bound<'_, pyo3::PyAny>>,
+    ) -> pyo3::PyResult<Vec<(String, String, String, usize)>> {
+        use pyo3::types::PyAnyMethods as _;
+        let mut chunker = vicinal_client::Chunker::new(sizes[0]);
+        (chunker.overlap, chunker.is_markdown) = (sizes[1], is_markdown);
+        let count = |text: &str| match count {
+            Some(count) => count.call1((text,))?.extract(),
+            None => Ok(vicinal_client::estimated_tokens(text)),
+        };
+        let chunks = chunker.cut(name, text, count)?.into_iter();
+        Ok(chunks.map(|chunk| (chunk.id, chunk.heading, chunk.text, chunk.start)).collect())
+    }
+
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");
 }

@@ -4,8 +4,9 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
-use crate::proto;
+use crate::probe::Feature;
 use crate::rows::Value;
+use crate::{proto, unfrozen};
 
 /// An aggregation, created by [`Collection::aggregate`]. By default it treats all rows as one
 /// group.
@@ -13,7 +14,7 @@ use crate::rows::Value;
 pub struct Aggregate {
     collection: Collection,
     filter: Option<Filter>,
-    message: proto::AggregateRequest,
+    message: unfrozen::AggregateRequest,
 }
 
 /// The groups that an aggregation found.
@@ -47,7 +48,7 @@ impl Collection {
 
 impl Aggregate {
     fn new(collection: Collection) -> Self {
-        Self { collection, filter: None, message: proto::AggregateRequest::default() }
+        Self { collection, filter: None, message: unfrozen::AggregateRequest::default() }
     }
 
     /// Aggregates only the rows that pass the filter.
@@ -57,7 +58,7 @@ impl Aggregate {
         self
     }
 
-    /// Groups rows by a column. Call it repeatedly to group by several columns.
+    /// Groups rows by a column, or by a path such as `meta.brand`. Call it repeatedly to group by several columns.
     #[must_use]
     pub fn group_by(self, column: impl Into<String>) -> Self {
         self.group_by_time(column, proto::TimeUnit::Unspecified)
@@ -86,6 +87,13 @@ impl Aggregate {
         self
     }
 
+    /// Reverses that order: the fewest rows first, or descending keys. Nulls still come last.
+    #[must_use]
+    pub fn reversed(mut self) -> Self {
+        self.message.reversed = true;
+        self
+    }
+
     /// Sets how many groups are wanted; 1 to 65,536. Default: 100.
     #[must_use]
     pub fn limit(mut self, limit: u32) -> Self {
@@ -107,7 +115,7 @@ impl Aggregate {
     /// groups.
     pub async fn send(self) -> Result<Groups> {
         let client = self.collection.client();
-        let mut message = proto::AggregateRequest {
+        let mut message = unfrozen::AggregateRequest {
             database: client.database(),
             collection: self.collection.name().to_owned(),
             filter: self.filter.map(Filter::into_message),
@@ -115,7 +123,14 @@ impl Aggregate {
         };
         let options = message.options.get_or_insert_default();
         let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
-        let send = |link: Link, request| async move { link.rows().aggregate(request).await };
+        let needed = (self.collection.name(), message.reversed.then_some(Feature::Pages));
+        let send = |link: Link, request| {
+            client.ask::<_, proto::AggregateResponse>(
+                link,
+                ("/vicinal.v1.Rows/Aggregate", request),
+                needed,
+            )
+        };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         let proto::AggregateResponse { rows, group_count, groups, missing_rows, .. } = answer;
         let group = |proto::Group { keys, rows, values }| Group { keys, rows, values };

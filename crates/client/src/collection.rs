@@ -8,6 +8,7 @@ use crate::link::Link;
 use crate::probe::Feature;
 use crate::rows::Rows;
 use crate::spec::{CollectionSpec, ColumnSpec, VectorSpec, is_later_vector};
+use crate::spec::{has_several_sources, is_later_text};
 use crate::{proto, unfrozen};
 use vicinal_api::v1;
 use vicinal_types::{Ids, TenantKey};
@@ -396,7 +397,9 @@ impl Collection {
         let is_later =
             addition.multi.is_some() || addition.vector.as_ref().is_some_and(is_later_vector);
         let needed = is_later.then_some(Feature::Ranking).or(has_words.then_some(Feature::Words));
-        let probe = (self.name(), needed);
+        let is_latest = addition.text.iter().any(is_later_text)
+            || addition.vector.iter().any(has_several_sources);
+        let probe = (self.name(), needed.max(is_latest.then_some(Feature::Pages)));
         let message = v1::AddColumnRequest {
             database: self.client.database(),
             collection: self.name.clone(),

@@ -53,6 +53,7 @@ mod session;
 
 mod access;
 mod aggregate;
+mod chunks;
 mod cluster;
 mod collection;
 mod copies;
@@ -88,6 +89,7 @@ mod unfrozen;
 
 pub use aggregate::{Aggregate, Group, Groups};
 pub use aim::Aim;
+pub use chunks::{Chunk, Chunker, estimated_tokens};
 pub use cluster::Removal;
 pub use collection::{Apply, Collection, FlushUntil, Partial};
 pub use connect::{Client, ClientBuilder};
@@ -99,13 +101,13 @@ pub use filter::{Filter, FilterValue};
 pub use index_spec::IndexSpec;
 pub use map::{Map, Picture};
 pub use names::column_name;
-pub use query::{Diverse, Fuse, Nearest, Query, Recommend, RecommendMethod, Text};
+pub use query::{Diverse, Fuse, Nearest, Query, Recommend, RecommendMethod, Rerank, Text};
 pub use retry::Retry;
 pub use rows::{Columns, Rows, Scalars, SparseVector, Value, Vectors};
 pub use scroll::Scroll;
 pub use search::{
-    Explain, Found, Highlight, HitGroup, Hits, Many, ManyTrees, One, OneTree, Ranked, Search,
-    SearchPages, Stage, StageHit, TreePages,
+    Explain, Facet, FacetCounts, FacetValue, Found, Highlight, HitGroup, Hits, Many, ManyTrees,
+    Matches, One, OneTree, Ranked, Search, SearchPages, Stage, StageHit, TreePages,
 };
 pub use spec::{
     CollectionSpec, ColumnSpec, EmbedSpec, MultiSpec, SparseSpec, TextSpec, VectorSpec,

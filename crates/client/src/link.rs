@@ -9,7 +9,7 @@ use crate::proto::{self, snapshots_client::SnapshotsClient};
 use bytes::Bytes;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::AtomicU8;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tonic::codec::CompressionEncoding;
@@ -54,8 +54,8 @@ pub(crate) struct Link {
     key_source: Option<Arc<KeySource>>,
     message_bytes: usize,
     compresses: bool,
-    /// Whether the server has shown that it knows the searches of 0.23.0.
-    pub(crate) knows_ranking: Arc<AtomicBool>,
+    /// How many of the [features](crate::probe::Feature) its node has shown.
+    pub(crate) shown: Arc<AtomicU8>,
 }
 
 /// Everything but the address that is needed to make a [`Link`].
@@ -102,8 +102,8 @@ impl LinkOptions {
         let channels = channels.into_iter().map(wrap).collect();
         let wire = if compresses { Wire::new(channels).compressing() } else { Wire::new(channels) };
         let channel = InterceptedService::new(wire, authorization);
-        let (key_source, knows_ranking) = (self.credentials.source.clone(), Arc::default());
-        Link { channel, key_source, message_bytes, compresses, knows_ranking }
+        let (key_source, shown) = (self.credentials.source.clone(), Arc::default());
+        Link { channel, key_source, message_bytes, compresses, shown }
     }
 
     fn prepare(&self, address: &str) -> Result<(Endpoint, Authorization)> {

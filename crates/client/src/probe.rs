@@ -5,19 +5,23 @@ use crate::error::Result;
 use crate::link::Link;
 use crate::proto;
 use std::sync::atomic::Ordering;
-use tonic::{Code, Status};
+use tonic::{Code, Request, Response, Status};
 
 /// With these, a server shows that it knows a call.
 const UNDERSTOOD: [Code; 4] =
     [Code::NotFound, Code::InvalidArgument, Code::FailedPrecondition, Code::PermissionDenied];
 
-/// What a request needs of the server. Each came with a call that shows it.
-#[derive(Clone, Copy, Debug)]
+/// What a request needs of the server. A call shows each. A server has the earlier ones too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Feature {
     Words,
     Scaling,
     Ranking,
+    Pages,
 }
+
+/// The feature level of [`Feature::Pages`].
+const PAGES_LEVEL: u32 = 16;
 
 impl Feature {
     /// Says what to do about a server that lacks the call.
@@ -30,6 +34,9 @@ impl Feature {
             Self::Scaling => "shard keys, splits or modes of replication",
             Self::Ranking => {
                 "models, lists of vectors, `dimensions`, formulas, diversity, examples, typos or prefixes"
+            }
+            Self::Pages => {
+                "totals, facets, orders, snippets, rerankers, `replace`, synonyms, stop words or models of several columns"
             }
         };
         Status::unimplemented(format!("the server knows no {lacking}; upgrade it"))
@@ -58,18 +65,24 @@ impl Client {
         self.call(message, send).await
     }
 
-    /// Fails unless the node knows the searches of 0.23.0. Once it has shown that, it is not asked
-    /// again.
-    pub(crate) async fn require_ranking(
+    /// Sends a request. One with a later feature goes only to a node that has shown that it knows it.
+    pub(crate) async fn ask<Q, A>(
         &self,
-        link: &Link,
-        collection: &str,
-    ) -> Result<(), Status> {
-        if !link.knows_ranking.load(Ordering::Relaxed) {
-            self.require(link.clone(), collection, Feature::Ranking).await?;
-            link.knows_ranking.store(true, Ordering::Relaxed);
+        link: Link,
+        (path, request): (&'static str, Request<Q>),
+        (collection, needed): (&str, Option<Feature>),
+    ) -> Result<Response<A>, Status>
+    where
+        Q: prost::Message + 'static,
+        A: prost::Message + Default + 'static,
+    {
+        if let Some(feature) =
+            needed.filter(|feature| link.shown.load(Ordering::Relaxed) <= *feature as u8)
+        {
+            Box::pin(self.require(link.clone(), collection, feature)).await?;
+            link.shown.fetch_max(feature as u8 + 1, Ordering::Relaxed);
         }
-        Ok(())
+        link.unary(path, request).await
     }
 
     async fn require(&self, link: Link, collection: &str, feature: Feature) -> Result<(), Status> {
@@ -86,9 +99,19 @@ impl Client {
                 let probe = proto::AnalyzeRequest { database, collection, ..Default::default() };
                 link.search().analyze(self.request(probe)).await.map(drop)
             }
-            Feature::Ranking => {
+            Feature::Ranking | Feature::Pages => {
                 let probe = proto::ListModelsRequest { database, collection };
-                link.collections().list_models(self.request(probe)).await.map(drop)
+                let level = link
+                    .collections()
+                    .list_models(self.request(probe))
+                    .await?
+                    .into_inner()
+                    .feature_level;
+                if feature == Feature::Pages && level < PAGES_LEVEL {
+                    Err(Status::unimplemented(""))
+                } else {
+                    Ok(())
+                }
             }
             Feature::Scaling => {
                 // The limit is refused, so nothing is read and no majority is needed.

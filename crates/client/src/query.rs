@@ -5,6 +5,7 @@ mod examples;
 pub use examples::{Diverse, Recommend, RecommendMethod};
 
 use crate::filter::Filter;
+use crate::probe::Feature;
 use crate::rows::Vectors;
 use crate::unfrozen::query::Kind;
 use crate::unfrozen::vectors::Data;
@@ -39,6 +40,12 @@ pub struct Text {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Nearest {
     message: unfrozen::Nearest,
+}
+
+/// A model that reads a question with the text of each row.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Rerank {
+    message: unfrozen::Rerank,
 }
 
 /// How the scores of several stages are made comparable. Distances are negated first.
@@ -97,6 +104,11 @@ impl Query {
         inputs.into_iter().fold(Self::of(Kind::Formula(proto::Formula { expression })), Self::input)
     }
 
+    /// Gives the first rows of its input the scores of a model. Its [depth](Self::depth) is their number, by default 50.
+    pub fn rerank(rerank: Rerank, input: Self) -> Self {
+        Self::of(Kind::Rerank(rerank.message)).input(input)
+    }
+
     fn of(kind: Kind) -> Self {
         Self { message: unfrozen::Query { kind: Some(kind), ..Default::default() } }
     }
@@ -145,18 +157,42 @@ impl Query {
     }
 }
 
-/// Whether a tree has something that a server before 0.23.0 would ignore or not understand.
-pub(crate) fn is_later(tree: &unfrozen::Query) -> bool {
-    let is_own = match &tree.kind {
-        None | Some(Kind::Fuse(_)) => false,
-        Some(Kind::Text(text)) => text.typos || text.prefix,
+/// The latest of a tree's features that an older server would ignore or not understand.
+pub(crate) fn latest_feature(tree: &unfrozen::Query) -> Option<Feature> {
+    let own = match &tree.kind {
+        None | Some(Kind::Fuse(_)) => None,
+        Some(Kind::Rerank(_) | Kind::Text(proto::Text { min_percent: 1.., .. })) => {
+            Some(Feature::Pages)
+        }
+        Some(Kind::Text(text)) => (text.typos || text.prefix).then_some(Feature::Ranking),
         Some(Kind::Nearest(nearest)) => {
             let data = nearest.vector.as_ref().and_then(|vector| vector.data.as_ref());
-            nearest.text.is_some() || matches!(data, Some(Data::Multi(_)))
+            (nearest.text.is_some() || matches!(data, Some(Data::Multi(_))))
+                .then_some(Feature::Ranking)
         }
-        Some(Kind::Formula(_) | Kind::Diverse(_) | Kind::Recommend(_)) => true,
+        Some(Kind::Formula(_) | Kind::Diverse(_) | Kind::Recommend(_)) => Some(Feature::Ranking),
     };
-    is_own || tree.inputs.iter().any(is_later)
+    tree.inputs.iter().map(latest_feature).fold(own, Option::max)
+}
+
+impl Rerank {
+    /// Has a reranker of the server's configuration score rows for a question.
+    pub fn new(model: impl Into<String>, question: impl Into<String>) -> Self {
+        Self {
+            message: unfrozen::Rerank {
+                model: model.into(),
+                question: question.into(),
+                ..Default::default()
+            },
+        }
+    }
+
+    /// Adds a column of strings that the model reads. Default: those of the text index.
+    #[must_use]
+    pub fn column(mut self, name: impl Into<String>) -> Self {
+        self.message.columns.push(name.into());
+        self
+    }
 }
 
 impl Text {
@@ -179,6 +215,13 @@ impl Text {
         self
     }
 
+    /// Finds only rows with this share of them, from 0 to 100.
+    #[must_use]
+    pub fn min_percent(mut self, percent: u32) -> Self {
+        self.message.min_percent = percent;
+        self
+    }
+
     /// Finds only rows with all the words.
     #[must_use]
     pub fn all_words(mut self) -> Self {
@@ -186,7 +229,7 @@ impl Text {
         self
     }
 
-    /// Lets the text have `"a phrase"`, `+must`, `-not` and `prefix*`.
+    /// Lets the text have `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets.
     #[must_use]
     pub fn syntax(mut self) -> Self {
         self.message.syntax = true;

@@ -1,9 +1,11 @@
 //! Asking for the nearest rows.
 
+mod facets;
 mod pages;
 mod ranked;
 mod trees;
 
+pub use facets::{Facet, FacetCounts, FacetValue, Matches};
 pub use pages::{SearchPages, TreePages};
 pub use ranked::{Highlight, Ranked, Stage, StageHit};
 
@@ -12,13 +14,12 @@ use crate::collection::Collection;
 use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
-use crate::link::Link;
-use crate::query::{Fuse, Nearest, Query, is_later};
+use crate::probe::Feature;
+use crate::query::{Fuse, Nearest, Query, latest_feature};
 use crate::rows::{Rows, Value, Vectors};
 use crate::{proto, unfrozen};
 use std::marker::PhantomData;
 use std::ops::Range;
-use tonic::{Request, Response, Status};
 use vicinal_types::{Effort, Ids, Nearer};
 
 /// Marks a [`Search`] for one vector.
@@ -174,7 +175,7 @@ impl<Queries> Search<Queries> {
         self
     }
 
-    /// Groups hits by a column, and returns the nearest `group_size` rows of each group. Nulls form
+    /// Groups hits by a column or a path into JSON, and returns the nearest `group_size` rows of each group. Nulls form
     /// one group. `k` and `offset` then count groups.
     #[must_use]
     pub fn group_by(mut self, column: impl Into<String>, group_size: u32) -> Self {
@@ -258,29 +259,24 @@ impl Search<Many> {
 /// Turns the hits of an answer into those of the caller.
 type ReadHits<H> = fn(unfrozen::Hits) -> Result<H, String>;
 
-impl Collection {
-    /// Sends a search. One with later options goes only to a node that knows them.
-    async fn ask<Q, A>(
-        &self,
-        link: Link,
-        (path, request): (&'static str, Request<Q>),
-        is_later: bool,
-    ) -> Result<Response<A>, Status>
-    where
-        Q: prost::Message + 'static,
-        A: prost::Message + Default + 'static,
-    {
-        if is_later {
-            Box::pin(self.client().require_ranking(&link, self.name())).await?;
-        }
-        link.unary(path, request).await
-    }
-}
-
 impl<Queries> Search<Queries> {
+    /// The latest of its features that an older server would ignore.
+    fn latest_feature(&self) -> Option<Feature> {
+        let unfrozen::SearchRequest { total, facets, order_by, snippet_characters, .. } =
+            &self.message;
+        let is_page =
+            *total || !facets.is_empty() || !order_by.is_empty() || *snippet_characters > 0;
+        self.trees
+            .iter()
+            .map(|tree| latest_feature(&tree.message))
+            .max()
+            .flatten()
+            .max(is_page.then_some(Feature::Pages))
+    }
+
     async fn plan(self, explain: Explain, why: Option<Ids>) -> Result<proto::ExplainResponse> {
         let collection = self.collection.clone();
-        let client = collection.client();
+        let (client, needed) = (collection.client(), (collection.name(), self.latest_feature()));
         let (analyze, compare_rounds, batch_queries) = match explain {
             Explain::Plan => (false, 0, 0),
             Explain::Batch(queries) => (false, 0, queries),
@@ -290,12 +286,11 @@ impl<Queries> Search<Queries> {
         let mut search = self.into_message(None);
         let options = search.options.get_or_insert_default();
         let Aim(target) = client.aim_read(&search.collection, options, search.filter.as_ref());
-        let is_later = search.query.as_ref().is_some_and(is_later);
         let (search, why) = (Some(search), why.map(convert::ids));
         let message =
             unfrozen::ExplainRequest { search, analyze, compare_rounds, batch_queries, why };
         let send =
-            |link, request| collection.ask(link, ("/vicinal.v1.Search/Explain", request), is_later);
+            |link, request| client.ask(link, ("/vicinal.v1.Search/Explain", request), needed);
         Ok(client.call_at(target.as_ref(), message, send).await?)
     }
 
@@ -306,14 +301,13 @@ impl<Queries> Search<Queries> {
         hits: ReadHits<H>,
     ) -> Result<(Found<H>, Vec<u8>)> {
         let collection = self.collection.clone();
-        let client = collection.client();
+        let (client, needed) = (collection.client(), (collection.name(), self.latest_feature()));
         let mut message = self.into_message(cursor);
         let options = message.options.get_or_insert_default();
         let aim = client.aim_read(&message.collection, options, message.filter.as_ref()).hedged();
-        let is_later = message.query.as_ref().is_some_and(is_later);
         let send = |link, request| {
             let call = ("/vicinal.v1.Search/Search", request);
-            collection.ask::<_, unfrozen::SearchResponse>(link, call, is_later)
+            client.ask::<_, unfrozen::SearchResponse>(link, call, needed)
         };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         answer.report.iter().for_each(|report| client.note_report(report));
@@ -348,6 +342,7 @@ impl<Queries> Search<Queries> {
     }
 
     async fn ask_batch<H>(self, hits: ReadHits<H>) -> Result<Found<Vec<H>>> {
+        let needed = (self.collection.name(), self.latest_feature());
         let (client, one) = (self.collection.client(), self.message);
         let mut message = unfrozen::SearchBatchRequest {
             database: client.database(),
@@ -366,14 +361,17 @@ impl<Queries> Search<Queries> {
             group_by: one.group_by,
             group_size: one.group_size,
             highlight: one.highlight,
+            total: one.total,
+            facets: one.facets,
+            order_by: one.order_by,
+            snippet_characters: one.snippet_characters,
             ..Default::default()
         };
         let options = message.options.get_or_insert_default();
         let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
-        let (collection, is_later) = (&self.collection, message.queries.iter().any(is_later));
         let send = |link, request| {
             let call = ("/vicinal.v1.Search/SearchBatch", request);
-            collection.ask::<_, unfrozen::SearchBatchResponse>(link, call, is_later)
+            client.ask::<_, unfrozen::SearchBatchResponse>(link, call, needed)
         };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         answer.report.iter().for_each(|report| client.note_report(report));

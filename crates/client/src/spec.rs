@@ -4,8 +4,9 @@ mod scaling;
 mod vectors;
 mod words;
 
-pub(crate) use vectors::is_later_vector;
 pub use vectors::{EmbedSpec, MultiSpec, embedding};
+pub(crate) use vectors::{has_several_sources, is_later_vector};
+pub(crate) use words::is_later_text;
 pub use words::{SparseSpec, TextSpec};
 
 use crate::convert;
@@ -267,7 +268,10 @@ impl CollectionSpec {
     pub(crate) fn latest_feature(&self) -> Option<Feature> {
         let has_words = self.message.texts.as_ref().is_some_and(|texts| !texts.indexes.is_empty())
             || self.message.sparse.as_ref().is_some_and(|sparse| !sparse.columns.is_empty());
+        let has_lists =
+            self.message.texts.iter().flat_map(|texts| &texts.indexes).any(is_later_text);
         let features = [
+            (has_lists || self.message.vectors.iter().any(has_several_sources), Feature::Pages),
             (self.has_later_vectors(), Feature::Ranking),
             (self.has_scaling(), Feature::Scaling),
             (has_words, Feature::Words),

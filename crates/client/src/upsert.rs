@@ -1,9 +1,10 @@
-//! Upserts on a condition.
+//! Upserts: plain, on a condition, and in the place of other rows.
 
 use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::probe::Feature;
 use crate::rows::Rows;
 use crate::{proto, unfrozen};
 
@@ -48,19 +49,61 @@ impl Collection {
         condition: Option<Filter>,
         new_ids: NewIds,
     ) -> Result<proto::UpsertResponse> {
+        let (condition, existing_only) =
+            (condition.map(Filter::into_message), new_ids == NewIds::LeftOut);
+        self.send_upsert(
+            rows,
+            unfrozen::UpsertRequest { condition, existing_only, ..Default::default() },
+        )
+        .await
+    }
+
+    /// Upserts rows, and in the same write deletes the others that pass a filter, such as the old chunks of a
+    /// document. No reader of a shard sees both.
+    ///
+    /// # Errors
+    /// `INVALID_ARGUMENT` naming what is wrong in the rows or in the filter.
+    pub async fn replace(
+        &self,
+        filter: impl Into<Filter>,
+        rows: Rows,
+    ) -> Result<proto::UpsertResponse> {
+        if rows.is_empty() {
+            let proto::DeleteResponse { deleted, positions, copies, .. } =
+                self.delete_where(filter).await?;
+            return Ok(proto::UpsertResponse { deleted, positions, copies, ..Default::default() });
+        }
+        self.send_upsert(
+            rows,
+            unfrozen::UpsertRequest {
+                replace: Some(filter.into().into_message()),
+                ..Default::default()
+            },
+        )
+        .await
+    }
+
+    async fn send_upsert(
+        &self,
+        rows: Rows,
+        terms: unfrozen::UpsertRequest,
+    ) -> Result<proto::UpsertResponse> {
         rows.check()?;
+        let needed = (self.name(), terms.replace.is_some().then_some(Feature::Pages));
         let aim = self.client().aim_rows(self.name(), &rows);
         let message = unfrozen::UpsertRequest {
             database: self.client().database(),
             collection: self.name().to_owned(),
             rows: Some(rows.into_message()),
             options: self.client().write_options(),
-            condition: condition.map(Filter::into_message),
-            existing_only: new_ids == NewIds::LeftOut,
-            versions: Vec::new(),
+            ..terms
         };
         let send = |link: Link, request| {
-            link.unary::<_, proto::UpsertResponse>("/vicinal.v1.Rows/Upsert", request)
+            self.client().ask::<_, proto::UpsertResponse>(
+                link,
+                ("/vicinal.v1.Rows/Upsert", request),
+                needed,
+            )
         };
         self.client().call_aimed((aim, message), send, |answer| &answer.positions).await
     }

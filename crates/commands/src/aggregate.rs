@@ -24,7 +24,8 @@ pub struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// Columns to group by: bools, integers, timestamps, strings or arrays of those types. A row
+    /// Columns to group by: bools, integers, timestamps, strings or arrays of those types, or paths such as
+    /// meta.brand. A row
     /// with an array counts once per distinct item. For timestamps, UNIT may be second, minute,
     /// hour, day, week, month, quarter or year. Default: one group of all rows.
     #[arg(long, value_delimiter = ',', value_name = "COLUMN[:UNIT]", value_parser = key)]
@@ -37,6 +38,10 @@ pub struct Args {
     /// Sort groups by row count (largest first) or by key (smallest first).
     #[arg(long, value_enum, ignore_case = true, default_value_t = Order::Count, value_name = "count|key", hide_possible_values = true)]
     order: Order,
+
+    /// Reverse that order: the fewest rows first, or the greatest key.
+    #[arg(long)]
+    reversed: bool,
 
     /// Number of groups to show.
     #[arg(short = 'n', long, default_value_t = 20, value_name = "N")]
@@ -122,6 +127,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             Order::Key => GroupOrder::Key,
         };
         let asked = collection.aggregate().order(order).limit(args.limit);
+        let asked = if args.reversed { asked.reversed() } else { asked };
         let mut asked = asked.options(args.read.options());
         for Key { column, unit } in &args.by {
             asked = asked.group_by_time(column, *unit);

@@ -15,6 +15,7 @@ pub mod delete;
 pub mod describe;
 pub mod drop;
 pub mod embed;
+pub mod eval;
 pub mod explain;
 pub mod export;
 pub mod flush;

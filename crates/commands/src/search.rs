@@ -1,9 +1,10 @@
 //! `vicinal search`.
 
 mod highlights;
+mod page;
 mod question;
-mod stages;
-mod vectors;
+pub(crate) mod stages;
+pub(crate) mod vectors;
 
 use super::get::{row_cells, row_json, shown_names};
 use crate::reading::{ReadArgs, print_missing};
@@ -30,6 +31,8 @@ Examples:
   vicinal search -c words --text 'a wind that brings rain' --highlight
   vicinal search -c words --text 'heavy rain' --id 42              hybrid: words and a vector
   vicinal search -c words --text 'monson rai' --typos --prefix     while somebody types
+  vicinal search -c shop --text lamp --facet brand --facet price:10,50 --order-by price
+  vicinal search -c docs --text 'how to undo' --rerank marco --snippets 200
   vicinal search -c docs --about 'dogs at play'                    embedded by the column's model
   vicinal search -c words --like 42 --like 43 --unlike 7           more like these, less like that
   vicinal search -c words --id 42 --formula 'score + 0.01 * ln(1 + relations)'
@@ -60,14 +63,18 @@ pub struct Args {
     search: SearchArgs,
 
     /// Find all rows that pass the filter and are within the radius bounds. They are read in pages.
-    #[arg(long, conflicts_with_all = ["k", "offset", "group_by"])]
+    #[arg(long, conflicts_with_all = ["k", "offset", "group_by", "total", "facet"])]
     all: bool,
 
     /// Mark the words that were found. With --json, give their ranges of bytes.
     #[arg(long, requires = "worded")]
     highlight: bool,
 
-    /// Print JSON, one line per hit.
+    /// Show only about so many characters of a text, around the words that were found.
+    #[arg(long, value_name = "CHARACTERS", value_parser = clap::value_parser!(u32).range(1..))]
+    snippets: Option<u32>,
+
+    /// Print JSON, one line per hit. With --total or --facet, a line with `total` follows.
     #[arg(long)]
     json: bool,
 }
@@ -88,6 +95,9 @@ pub(crate) struct SearchArgs {
     /// Number of nearest rows or groups to skip.
     #[arg(long, default_value_t = 0, value_name = "N")]
     offset: u32,
+
+    #[command(flatten)]
+    page: page::PageArgs,
 
     #[command(flatten)]
     groups: Groups,
@@ -119,7 +129,7 @@ pub(crate) struct SearchArgs {
 /// Flags for grouping hits.
 #[derive(Clone, Debug, clap::Args)]
 struct Groups {
-    /// Group rows by this bool, integer, timestamp or string column, and find the nearest groups.
+    /// Group rows by this bool, integer, timestamp or string column, or by a path such as meta.brand, and find the nearest groups.
     #[arg(long, value_name = "COLUMN")]
     group_by: Option<String>,
 
@@ -148,8 +158,18 @@ impl SearchArgs {
     ) -> Result<Search<OneTree>, Failure> {
         let tenant = self.key.ask(collection).await?;
         let stored = Stored { collection, tenant: tenant.as_ref(), read: &self.read };
-        let shared = self.question.formula().map(|text| self.filter.share_with(text));
-        let (formula, filter) = shared.transpose()?.unzip();
+        let others = String::from_iter(
+            self.question
+                .formula()
+                .into_iter()
+                .chain(self.page.order_by.iter().map(String::as_str)),
+        );
+        let (shared, filter) =
+            (!others.is_empty()).then(|| self.filter.share_with(&others)).transpose()?.unzip();
+        let formula = match (self.question.formula(), &self.page.order_by[..]) {
+            (_, []) => shared,
+            (formula, _) => formula.map(|text| self.filter.expression(text)).transpose()?,
+        };
         let search = self.question.search(stored, formula).await?;
         let columns = self.columns.iter().filter(|column| !column.is_empty()).cloned();
         let mut search = search
@@ -173,7 +193,7 @@ impl SearchArgs {
         if let Some(inner_radius) = self.bounds.inner_radius {
             search = search.inner_radius(inner_radius);
         }
-        Ok(search)
+        self.page.add_to(search, &self.filter)
     }
 }
 
@@ -183,6 +203,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let collection = args.search.read.connect(&args.search.target).await?;
         let search = args.search.request(&collection).await?;
         let search = if args.highlight { search.highlight() } else { search };
+        let search = search.snippets(args.snippets.unwrap_or(0));
         let wanted = if args.all { usize::MAX } else { args.search.k as usize };
         if wanted > K_MAX {
             return walk(search, wanted, args).await;
@@ -199,11 +220,17 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         if found.report.from_cache {
             output::note("from the result cache");
         }
-        let missing_rows = found.missing_rows.clone();
+        if found.hits.ended_by_depth && !found.hits.rows.is_empty() {
+            output::note("--depth has ended the hits; raise it for more");
+        }
+        let (missing_rows, matches) = (found.missing_rows.clone(), found.hits.matches.clone());
         if args.json {
             print_json(&found, usize::MAX, args)?;
         } else {
             print_table(&[found], usize::MAX, args)?;
+        }
+        if let Some(matches) = matches {
+            page::print(&matches, &collection, args.json.into()).await?;
         }
         print_missing(&missing_rows, args.json.into())
     })
@@ -255,7 +282,7 @@ fn print_json(found: &Found<Ranked>, limit: usize, args: &Args) -> Result<(), Fa
             });
             hit.insert("stages".into(), stages.collect());
         }
-        if args.highlight {
+        if args.highlight || args.snippets.is_some() {
             hit.insert("highlights".into(), highlights::json(&found.hits.highlights[row]));
         }
         output::json(&Value::Object(hit))?;

@@ -33,8 +33,8 @@ pub(crate) use shards::{Member, Moments, Shards};
 pub use state::NotesChange;
 pub(crate) use state::{
     Birth, CatalogueCommand, CatalogueOutcome, ClusterCommand, Copies, CopiesChange,
-    DatabaseCommand, Duty, Entry, FIRST_NODE, Keeper, Place, Rename, ReplicaEntry, Restored,
-    ShardChange, SplitStep, State,
+    DatabaseCommand, Duty, Entry, FIRST_NODE, Keeper, Place, Rename, RenewalStep, ReplicaEntry,
+    Restored, ShardChange, SplitStep, State,
 };
 
 use crate::options::EngineOptions;

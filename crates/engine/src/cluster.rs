@@ -11,6 +11,7 @@ mod links;
 mod members;
 mod poll;
 mod reception;
+mod renewal;
 mod reporting;
 mod splitter;
 mod steward;

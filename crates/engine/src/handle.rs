@@ -33,8 +33,8 @@ pub struct CollectionHandle {
     part: Option<Arc<[ShardId]>>,
     /// The tenant of gets, deletes and updates.
     key: Option<TenantKey>,
-    /// The column of texts, if its updates only fill in the vectors of these.
-    pub(crate) source: Option<ColumnId>,
+    /// The columns of texts, if its updates only fill in the vectors of these.
+    pub(crate) sources: Vec<ColumnId>,
 }
 
 impl Deref for CollectionHandle {
@@ -67,7 +67,7 @@ impl Engine {
             terms: Terms::default(),
             part: None,
             key: None,
-            source: None,
+            sources: Vec::new(),
         }
     }
 }

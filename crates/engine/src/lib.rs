@@ -85,19 +85,19 @@ pub use peers::{
     Applicant, BrokenLink, CallLane, Calls, ClusterOptions, Contact, KnownNode, LinkFault,
     Standing, Welcome,
 };
-pub use reads::aggregate::{
-    Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder,
-};
+pub use reads::aggregate::{Aggregate, Aggregated, Figure, Function, Group};
 pub use reads::export::{Export, ExportPage, ExportPlace};
 pub use reads::routes::{Consistency, ShardRoute};
 pub use reads::tenants::{ListTenants, Tenant, TenantPage};
 pub use request::explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
+pub use request::groups::{GroupColumn, GroupOrder};
 pub use request::notes::CatalogueNotes;
+pub use request::page::{Facet, FacetCounts, FacetValue, Matches, ResultPage};
 pub use request::trees::{
-    Example, FuseMethod, Highlight, Recommend, RecommendMethod, Stage, StageKind, StagePlan,
-    StageScores, StageSegment, TreeAnswer, TreeExplain, TreeSearch, Verdict, WordPlan,
+    Example, FuseMethod, Highlight, Recommend, RecommendMethod, Rerank, Stage, StageKind,
+    StagePlan, StageScores, StageSegment, TreeAnswer, TreeExplain, TreeSearch, Verdict, WordPlan,
 };
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Database, Description,
@@ -126,14 +126,14 @@ pub use vicinal_segment::Recipe;
 pub use vicinal_segment::columns::IdRef;
 pub use vicinal_segment::columns::{multi, sparse};
 pub use vicinal_segment::key_ref;
-pub use vicinal_segment::{AnswerMemory, MemoryOptions, NameRef, Pressure};
+pub use vicinal_segment::{AnswerMemory, MemoryOptions, NameRef, Pressure, RowName};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{
     Copies, DeviceFigures, DeviceOptions, FileRole, JobKind, Jobs, Missing, RecallDrift, Selection,
     Space, Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };
-pub use vicinal_text::{Language, Reading};
+pub use vicinal_text::{Analyser, Language, Lexicon, Reading};
 pub use vicinal_tier::{
     CodecFigures, FarWork, LevelCounters, LevelFigures, StoredPack, TierFigures, TierOptions,
     UnreadablePack, Warmed,

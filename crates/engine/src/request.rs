@@ -1,7 +1,9 @@
 //! The engine's request and answer types.
 
 pub(crate) mod explanation;
+pub(crate) mod groups;
 pub(crate) mod notes;
+pub(crate) mod page;
 pub(crate) mod trees;
 
 use notes::CatalogueNotes;

@@ -4,6 +4,7 @@
 //! node has all shards, both run in one call on one view. Otherwise the tasks travel between them.
 
 mod cursor;
+mod facets;
 mod forest;
 mod format;
 mod fusion;
@@ -79,8 +80,13 @@ impl CollectionHandle {
         let stage = Stage::new(StageKind::Dense(vector_column, none.clone(), effort), Vec::new());
         let common = Search { offset, group_by, filter, ..Search::new(none, k) };
         let trees = vec![stage; query_count];
-        let mut rounds =
-            self.rounds(TreeSearch { trees, common, highlight: false, explain: None })?;
+        let mut rounds = self.rounds(TreeSearch {
+            trees,
+            common,
+            highlight: false,
+            page: Default::default(),
+            explain: None,
+        })?;
         rounds.next_tasks()?;
         Ok(rounds)
     }

@@ -11,6 +11,7 @@ use crate::catalogue::{LiveCollection, Member, Outcome};
 use crate::cluster::Applied;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::handle::row_rule::RowRule;
 use crate::journal::Journal;
 use crate::request::{Collection, Done};
 use crate::resources::quotas::{Coming, Holding, Replaced, Share};
@@ -22,6 +23,7 @@ use splits::Cut;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use vicinal_cluster::ProposeError;
+use vicinal_filter::RowFilter;
 use vicinal_shard::command::{Header, NeededLevel};
 use vicinal_shard::{Missing, Shard, UpsertCondition, Write, WriteOutcome};
 use vicinal_types::{
@@ -96,6 +98,24 @@ impl CollectionHandle {
         self
     }
 
+    /// The same handle, whose upserts also delete the other rows that pass a filter.
+    #[must_use]
+    pub fn replacing(mut self, filter: Option<RowFilter>) -> Self {
+        self.terms.replaced = filter.map(Arc::new);
+        self
+    }
+
+    /// That filter, within the caller's rows.
+    fn replaced(&self, write: &Write, rule: Option<&RowRule<'_>>) -> Result<Option<RowFilter>> {
+        let Some(filter) = self.terms.replaced.as_deref() else { return Ok(None) };
+        if !matches!(write, Write::Upsert(_)) || self.terms.versions.is_some() {
+            return Err(Error::invalid(
+                "`replace` goes with no condition, `existing_only` or versions",
+            ));
+        }
+        rule.map_or_else(|| Ok(filter.clone()), |rule| rule.and(Some(filter))).map(Some)
+    }
+
     /// Makes sure that versions of rows can be used.
     ///
     /// # Errors
@@ -163,15 +183,16 @@ impl CollectionHandle {
             (self.rule_for(&live)?, self.key_of_write(write)?, self.within_key(write)?);
         let write = within.as_ref().unwrap_or(write);
         let ruled = rule.as_ref().map(|rule| rule.restrict(write.clone())).transpose()?;
-        let write = ruled.as_ref().unwrap_or(write);
+        let (write, replaced) =
+            (ruled.as_ref().unwrap_or(write), self.replaced(write, rule.as_ref())?);
         let checked = Checked::new(&header, &live.info.spec, (write, key.as_ref()), rule.as_ref())?;
         self.check_texts(&live.info.spec.schema, write)?;
-        let (copied_bytes, checked) = (checked.copied_bytes(), checked.filling_from(self.source));
-        let checked = checked.on_terms(&live.info.spec.schema, &self.terms)?;
+        let (copied_bytes, checked) = (checked.copied_bytes(), checked.filling_from(&self.sources));
+        let schema = &live.info.spec.schema;
+        let checked =
+            checked.on_terms(schema, &self.terms)?.replacing(&header, schema, replaced.as_ref())?;
         let commands = match only {
-            Some(only) => {
-                Commands::One(only.group, checked.encode(&header, &live.info.spec.schema)?)
-            }
+            Some(only) => Commands::One(only.group, checked.encode(&header, schema)?),
             None => {
                 let check =
                     |of: &Member| if is_local { writable(&live, of).map(drop) } else { Ok(()) };
@@ -233,18 +254,29 @@ fn cut(
         let command = vicinal_shard::command::format::cut_for(command, splits);
         check(member).map(|()| WritePart { group, slots, command, places })
     };
-    let Some(names) = checked.names(schema) else {
+    let reached = |checked: Checked<'_>| {
         let members = match checked.fixed_keys(schema) {
             Some(keys) => live.shards.reached_by(&keys),
             None => live.shards.members().iter().collect(),
         };
         let command = checked.encode(header, schema)?;
-        return members.into_iter().map(|of| part(of, command.clone(), Vec::new())).collect();
+        members
+            .into_iter()
+            .map(|of| part(of, command.clone(), Vec::new()))
+            .collect::<Result<Vec<_>>>()
     };
+    let Some(names) = checked.names(schema) else { return reached(checked) };
     let of_shard = |(member, places): (_, Vec<u32>)| {
         part(member, checked.take(&places).encode(header, schema)?, places)
     };
-    live.shards.cut(names).into_iter().map(of_shard).collect()
+    let mut parts = live.shards.cut(names).into_iter().map(of_shard).collect::<Result<Vec<_>>>()?;
+    if let Some(deleting) = checked.only_deleting() {
+        parts.extend(reached(deleting)?);
+        // The sort is stable, so the part with rows stays.
+        parts.sort_by_key(|part| part.slots.first());
+        parts.dedup_by_key(|part| part.group);
+    }
+    Ok(parts)
 }
 
 /// The shard of a member, if it is open and takes writes.

@@ -16,6 +16,7 @@
 
 #![forbid(unsafe_code)]
 
+mod documents;
 mod error;
 mod names;
 mod options;
@@ -32,6 +33,7 @@ mod parquet_writer;
 mod reader;
 mod repeats;
 
+pub use documents::{Document, Folder, read_text};
 pub use error::{BadRow, FileError, Place};
 pub use layout::{
     Choices, EmbedChoice, EmbeddedColumn, IdSource, KeySource, Layout, MultiColumn, Purpose,

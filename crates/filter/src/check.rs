@@ -67,6 +67,27 @@ pub(crate) fn check_formula(
     Ok((operand, checker.scores_read))
 }
 
+/// Checks the key of an order. Returns what a formula does.
+pub(crate) fn check_key(
+    RowFilter { expression, parameters }: &RowFilter,
+    schema: &Schema,
+    now: i64,
+    scores: &[&str],
+) -> Result<(Operand, Vec<usize>), FilterError> {
+    let mut checker =
+        Checker { scores: Some(scores), ..Checker::new(expression, schema, parameters, now) };
+    let (node, operand) = (expression.root(), checker.operand(expression.root())?);
+    if matches!(operand.kind(), Kind::Array | Kind::Document) {
+        let what = format!(
+            "rows are ordered by a single value, not by {}",
+            checker.describe(node, &operand)
+        );
+        return checker.fail(node.span.clone(), what);
+    }
+    checker.check_parameters("key")?;
+    Ok((operand, checker.scores_read))
+}
+
 struct Checker<'a> {
     text: &'a str,
     schema: &'a Schema,

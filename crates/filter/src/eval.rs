@@ -211,6 +211,16 @@ pub(crate) fn numbers<'a>(
     Ok((0..columns.row_count).map(move |row| source.float(At::row(row))))
 }
 
+/// The value that an operand gives for a row.
+pub(crate) fn values<'a>(
+    operand: &'a Operand,
+    columns: &'a Columns,
+    scores: &'a [Vec<Option<f32>>],
+) -> Result<impl Fn(usize) -> crate::json::Found<'a>, EvaluateError> {
+    let source = Source::bind(operand, Inputs { columns, scores })?;
+    Ok(move |row| source.cell(At::row(row)))
+}
+
 /// The rows for which a plan is true.
 pub(crate) fn evaluate(
     (plan, lookups): (&Plan, &[Lookup]),

@@ -56,8 +56,7 @@ impl Formula {
         self.operand.picos().div_ceil(1_000)
     }
 
-    /// The number of each row. It is finite: null gives 0, and what 32 bits cannot hold gives the
-    /// nearest that they can.
+    /// The number of each row. None is null.
     ///
     /// `scores` has the scores of all rows for each name. Those that are not read may be empty.
     ///
@@ -68,12 +67,7 @@ impl Formula {
         &self,
         columns: &Columns,
         scores: &[Vec<Option<f32>>],
-    ) -> Result<Vec<f32>, EvaluateError> {
-        #[expect(clippy::cast_possible_truncation, reason = "scores have 32 bits")]
-        let narrow = |number: Option<f64>| {
-            // Adding zero makes -0.0 the other zero.
-            (number.unwrap_or(0.0) as f32).clamp(f32::MIN, f32::MAX) + 0.0
-        };
-        Ok(eval::numbers(&self.operand, columns, scores)?.map(narrow).collect())
+    ) -> Result<Vec<Option<f64>>, EvaluateError> {
+        Ok(eval::numbers(&self.operand, columns, scores)?.collect())
     }
 }

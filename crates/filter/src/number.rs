@@ -34,7 +34,7 @@ pub(crate) enum Side {
 const ABOVE_INTS: f64 = 9_223_372_036_854_775_808.0;
 
 /// Compares an integer with a finite float.
-pub(crate) fn compare(int: i64, float: f64) -> Ordering {
+pub fn compare(int: i64, float: f64) -> Ordering {
     if float >= ABOVE_INTS {
         return Ordering::Less;
     }

@@ -102,12 +102,16 @@ impl<V, I: Into<v1::IndexSpec>> Declaration<V, I> {
     /// # Errors
     /// `Invalid`, with the key that is wrong.
     pub fn message(
-        self,
+        mut self,
         name: String,
         default_of: impl Fn(V, ScalarType) -> Result<ScalarValue, String>,
     ) -> Result<v1::CollectionSpec> {
         self.check_amounts()?;
         self.check_names()?;
+        let texts = self
+            .texts
+            .take()
+            .map(|all| all.into_iter().map(TextIndex::message).collect::<Result<_, _>>());
         let mut spec = v1::CollectionSpec {
             name,
             id_type: v1::IdType::from(self.id.map_or(IdType::Int64, |id| id.0)).into(),
@@ -122,10 +126,12 @@ impl<V, I: Into<v1::IndexSpec>> Declaration<V, I> {
             readers: self.readers,
             tier: self.tier.map_or(0, |tier| v1::Tier::from(tier.0).into()),
             far_above_bytes: self.far_above_bytes,
-            texts: self.texts.map(|all| v1::TextIndexes {
-                indexes: all.into_iter().map(TextIndex::message).collect(),
-                default_text: self.default_text.unwrap_or_default(),
-            }),
+            texts: texts.transpose().map_err(|reason| at("texts".to_owned(), reason))?.map(
+                |indexes| v1::TextIndexes {
+                    indexes,
+                    default_text: self.default_text.unwrap_or_default(),
+                },
+            ),
             // A declaration names all columns, so one of these kinds that it lacks is to be dropped.
             sparse: Some(v1::SparseColumns::default()),
             multi: Some(v1::MultiColumns::default()),

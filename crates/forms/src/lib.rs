@@ -7,12 +7,14 @@
 //! them as a type of its caller's choice, and the caller reads them.
 
 mod declaration;
+mod facet;
 mod names;
 mod ranking;
 pub mod schemas;
 mod stage;
 
 pub use declaration::Declaration;
+pub use facet::{Facet, FacetOptions, GroupOrder, applied, group_column};
 pub use names::{AnyCase, SHOWN_MAX, at, shown};
 pub use ranking::Ranking;
 pub use stage::{Diverse, Fusion, Likeness, Stage, Values, condition, effort_of, parameter_names};

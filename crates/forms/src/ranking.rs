@@ -3,7 +3,7 @@
 use crate::stage::Fusion;
 use vicinal_api::v1::{self, query::Kind};
 
-/// The rankings of a short search are fused, then scored by the formula, then made diverse.
+/// The rankings of a short search are fused, then reranked, then scored by the formula, then made diverse.
 #[derive(Default)]
 pub struct Ranking {
     /// The stage for a vector, a row, a meaning or examples.
@@ -14,6 +14,8 @@ pub struct Ranking {
     pub text: Option<v1::Query>,
     /// How several of these are fused.
     pub fuse: Fusion,
+    /// The model that scores the first rows.
+    pub rerank: Option<v1::Rerank>,
     /// It may read `vector_score`, `sparse_score` and `text_score` after a fusion.
     pub formula: Option<v1::Filter>,
     /// How hits are to differ.
@@ -40,6 +42,9 @@ impl Ranking {
             Ok([only]) => only,
             Err(inputs) => above(Kind::Fuse(self.fuse.message()), inputs),
         };
+        if let Some(rerank) = self.rerank {
+            tree = v1::Query { depth: self.depth, ..above(Kind::Rerank(rerank), vec![tree]) };
+        }
         if let expression @ Some(_) = self.formula {
             tree = above(Kind::Formula(v1::Formula { expression }), vec![tree]);
         }

@@ -15,8 +15,8 @@ use vicinal_types::{Error, Result};
 
 // The keys of all kinds are in one struct, so that a reader of YAML can name the line of a wrong one.
 // `V` holds vectors, examples and parameters as they are written, and `I` ids and keys.
-/// A stage of a search. It has one of `text`, `about`, `vector`, `id`, `like`, `fuse`, `formula` and
-/// `diverse`.
+/// A stage of a search. It has one of `text`, `about`, `vector`, `id`, `like`, `fuse`, `formula`,
+/// `diverse` and `rerank`.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, expecting = "a stage, such as {\"text\": \"words\"}")]
 #[schemars(rename = "Stage", bound = "V: Default, I: Default")]
@@ -27,9 +27,11 @@ pub struct Stage<V, I> {
     pub index: Option<String>,
     /// How many of the different words a row needs. Default: 1.
     pub min_words: Option<u32>,
+    /// The same as a share, from 0 to 100.
+    pub min_percent: Option<u32>,
     /// Whether a row needs all words.
     pub all_words: bool,
-    /// Read `"a phrase"`, `+must`, `-not` and `prefix*`.
+    /// Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets.
     pub syntax: bool,
     /// Let words of 5 letters have one typo, and words of 9 letters two.
     pub typos: bool,
@@ -76,6 +78,12 @@ pub struct Stage<V, I> {
     pub formula: Option<String>,
     /// Reorders the rows of its input, so that each differs from those before it.
     pub diverse: Diverse,
+    /// A question, for which `model` scores the first `depth` rows of its input. Default: 50.
+    pub rerank: Option<String>,
+    /// A reranker of the server's configuration.
+    pub model: Option<String>,
+    /// The columns that it reads. Default: those of the text index.
+    pub columns: Vec<String>,
     /// The stages whose rows it scores.
     #[schemars(with = "Vec<Stage<(), ()>>")]
     pub inputs: Vec<Stage<V, I>>,
@@ -169,11 +177,15 @@ impl<V, I> Stage<V, I> {
             Kind::Formula(v1::Formula { expression: Some(condition(formula)) })
         } else if let Some(diverse) = &self.diverse.0 {
             Kind::Diverse(diverse.clone())
+        } else if let Some(question) = self.rerank.clone() {
+            let (model, columns) = (self.model.clone().unwrap_or_default(), self.columns.clone());
+            Kind::Rerank(v1::Rerank { question, model, columns, scored: None })
         } else if let Some(text) = &self.text {
             Kind::Text(v1::Text {
                 text: text.clone(),
                 index: self.index.clone().unwrap_or_default(),
                 min_words: self.min_words.unwrap_or(0),
+                min_percent: self.min_percent.unwrap_or(0),
                 all_words: self.all_words,
                 syntax: self.syntax,
                 typos: self.typos,
@@ -214,16 +226,22 @@ impl<V, I> Stage<V, I> {
             self.fuse.is_some(),
             self.formula.is_some(),
             self.diverse.0.is_some(),
+            self.rerank.is_some(),
         ];
         let of_text = self.index.is_some() || self.min_words.is_some() || self.scope.is_some();
-        let of_text = of_text || self.all_words || self.syntax || self.typos || self.prefix;
+        let of_text = of_text
+            || self.min_percent.is_some()
+            || self.all_words
+            || self.syntax
+            || self.typos
+            || self.prefix;
         let of_nearest =
             self.column.is_some() || self.effort.is_some() || self.min_recall.is_some();
         let of_examples = self.method.is_some() || self.key.is_some() || self.skip_missing;
         Err(if nearest.iter().chain(&others).filter(|is_given| **is_given).count() != 1 {
-            "a stage has exactly one of `text`, `about`, `vector`, `id`, `like`, `fuse`, `formula` and `diverse`; put the others under its `inputs`"
+            "a stage has exactly one of `text`, `about`, `vector`, `id`, `like`, `fuse`, `formula`, `diverse` and `rerank`; put the others under its `inputs`"
         } else if self.text.is_none() && of_text {
-            "`index`, `min_words`, `all_words`, `syntax`, `typos`, `prefix` and `scope` are keys of a stage with `text`"
+            "`index`, `min_words`, `min_percent`, `all_words`, `syntax`, `typos`, `prefix` and `scope` are keys of a stage with `text`"
         } else if !nearest.contains(&true) && (of_nearest || self.exact) {
             "`column`, `effort`, `min_recall` and `exact` are keys of a stage with `vector`, `id`, `about` or `like`"
         } else if !self.has_examples() && of_examples {
@@ -232,6 +250,10 @@ impl<V, I> Stage<V, I> {
             > usize::from(self.file.is_some())
         {
             "`row` or `all_rows` is a key of a stage with `file`"
+        } else if self.rerank.is_some() != self.model.is_some()
+            || self.rerank.is_none() && !self.columns.is_empty()
+        {
+            "a stage with `rerank` needs `model`, and only it takes `model` and `columns`"
         } else if self.rrf_k.is_some() && !matches!(self.fuse, Some(AnyCase(Fusion::Rrf))) {
             "`rrf_k` is a key of a stage whose `fuse` is `rrf`"
         } else {

@@ -16,9 +16,9 @@ use vicinal_types::limits::TEXT_WEIGHT_MAX;
 pub(crate) struct FileArgs {
     /// Files, folders or patterns; `-` is standard input. Parquet, CSV, TSV, JSON, JSON Lines,
     /// Arrow, .npy, .npz, HDF5, safetensors, .fvecs, .fbin, GloVe and word2vec are read, also
-    /// gzipped.
+    /// gzipped. A folder of Markdown and text files is cut into chunks.
     #[arg(value_name = "FILE", required = true)]
-    files: Vec<PathBuf>,
+    pub(crate) files: Vec<PathBuf>,
 
     /// The metric of a new collection [default: l2].
     #[arg(long, value_parser = parse_metric, value_name = "l2|ip|cosine|hamming|jaccard")]
@@ -52,14 +52,14 @@ pub(crate) struct FileArgs {
     #[arg(long, value_name = "COLUMN[=WEIGHT]", value_delimiter = ',', value_parser = weighted, help_heading = "Columns")]
     text: Vec<(String, u32)>,
 
-    /// The language of --text, such as english, so that `dogs` finds `dog` [default: none].
-    #[arg(long, value_name = "NAME", requires = "text", help_heading = "Columns")]
+    /// The language of --text or of documents, such as english, so that `dogs` finds `dog` [default: none].
+    #[arg(long, value_name = "NAME", help_heading = "Columns")]
     language: Option<Language>,
 
     /// Have the server make the vectors of a new collection, with this model of its configuration.
     /// The file then needs none, and the default metric is cosine.
-    #[arg(long, value_name = "MODEL", requires = "embed_from", help_heading = "Columns")]
-    embed: Option<String>,
+    #[arg(long, value_name = "MODEL", help_heading = "Columns")]
+    pub(crate) embed: Option<String>,
 
     /// The column with the texts for --embed.
     #[arg(long, value_name = "COLUMN", requires = "embed", help_heading = "Columns")]
@@ -99,7 +99,7 @@ pub(crate) struct FileArgs {
 
     /// The encoding of text that is neither UTF-8 nor UTF-16, such as windows-1252.
     #[arg(long, value_name = "NAME", help_heading = DETECTED)]
-    encoding: Option<String>,
+    pub(crate) encoding: Option<String>,
 
     /// The character between the fields of CSV, or `tab`.
     #[arg(long, value_name = "CHARACTER", value_parser = separator, help_heading = DETECTED)]
@@ -151,6 +151,11 @@ const DETECTED: &str = "Format (usually found out)";
 
 impl FileArgs {
     pub(crate) fn open(&self) -> Result<Source, Failure> {
+        if self.language.is_some() && self.text.is_empty() {
+            return Err(Failure::new("--language needs --text <COLUMN[=WEIGHT]>"));
+        } else if self.embed.is_some() && self.embed_from.is_none() {
+            return Err(Failure::new("--embed needs --embed-from <COLUMN>"));
+        }
         let typed = self.types.iter().map(|(name, _)| name);
         let options = ReadOptions {
             format: self.format,

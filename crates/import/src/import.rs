@@ -2,6 +2,7 @@
 
 mod bad_rows;
 mod comparison;
+mod documents;
 mod ids;
 mod insertion;
 mod load;
@@ -23,6 +24,7 @@ use crate::file_flags::FileArgs;
 use options::{Mode, Numbering};
 use serde_json::json;
 use std::path::PathBuf;
+use vicinal_client::CollectionSpec;
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::ConditionArgs;
@@ -38,6 +40,7 @@ Examples:
   vicinal import -c words --metric cosine words.parquet
   vicinal import -c docs --text title=2 --text body --language english docs.jsonl
   vicinal import -c docs --embed mini --embed-from body docs.jsonl
+  vicinal import -c manual --embed mini --language english docs/
   vicinal import -c docs --sparse splade docs.parquet
   vicinal import -c words parts/ 'more/*.jsonl.gz'
   vicinal import -c words --metric cosine --shards 4 words.parquet
@@ -54,7 +57,8 @@ Examples:
 The collection is created if there is none. The command tells you what it guessed and which
 columns it left out. `vicinal inspect` shows the same without importing.
 
-After an interruption, run the same command again. Rows that exist are skipped.";
+After an interruption, run the same command again. Rows that exist are skipped. For a folder of
+documents, a second run writes only the files that have changed, and deletes those that are gone.";
 
 /// The arguments of `vicinal import`.
 #[derive(Debug, clap::Args)]
@@ -64,6 +68,9 @@ pub struct Args {
 
     #[command(flatten)]
     files: FileArgs,
+
+    #[command(flatten)]
+    documents: documents::DocumentArgs,
 
     /// Shards of a new collection [default: 1, or as many as an exported collection had].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
@@ -131,6 +138,20 @@ pub struct Args {
 
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
+    if let Some(folders) = args.documents.folders(&args.files)? {
+        let spec = CollectionSpec::new(&args.target.collection).shards(args.shards.unwrap_or(1));
+        let spec = args.replication.into_iter().fold(spec, CollectionSpec::replication);
+        let (skips_bad, waits_indexed) = (args.skip_bad, args.wait_indexed);
+        let options = documents::Options {
+            files: &args.files,
+            own: &args.documents,
+            tiering: &args.tiering,
+            spec,
+            skips_bad,
+            waits_indexed,
+        };
+        return documents::run(&folders, &args.target, &options, args.json.into());
+    }
     let source = args.files.open()?;
     let mut options = Options {
         mode: match (args.update, args.upsert) {

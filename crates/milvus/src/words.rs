@@ -48,11 +48,7 @@ pub(crate) async fn run_analyzer(
 /// The analyser of a text index.
 pub(crate) fn of_index(view: &View, name: &str) -> Outcome<Analyser> {
     let index = view.collection.spec.schema.text_index(name)?;
-    Ok(Analyser {
-        language: index.language.parse().map_err(Failure::invalid)?,
-        split: if index.splits_code { Split::Code } else { Split::Words },
-        accents: if index.keeps_accents { Accents::Keep } else { Accents::Fold },
-    })
+    Analyser::of(index).map_err(Failure::invalid)
 }
 
 fn of_field(view: &View, name: &str) -> Outcome<Analyser> {
@@ -77,6 +73,7 @@ fn of_params(analyzer_params: &str) -> Outcome<Analyser> {
         language: language.transpose().map_err(Failure::invalid)?.unwrap_or_default(),
         split: if index.split == "code" { Split::Code } else { Split::Words },
         accents: if index.accents == "keep" { Accents::Keep } else { Accents::Fold },
+        ..Analyser::default()
     })
 }
 

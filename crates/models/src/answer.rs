@@ -22,6 +22,8 @@ pub(crate) struct Shape {
     pub(crate) count: usize,
     /// None: any dimension.
     pub(crate) dim: Option<usize>,
+    /// For the scores of a reranker: the bytes of the call, whose texts the answer may repeat.
+    pub(crate) ranked_bytes: Option<usize>,
 }
 
 /// A right answer.
@@ -52,6 +54,21 @@ struct Item<'a> {
     embedding: &'a RawValue,
 }
 
+/// Voyage calls the list `data`.
+#[derive(Deserialize)]
+struct Ranking<'a> {
+    #[serde(alias = "data")]
+    results: Vec<Ranked>,
+    #[serde(borrow)]
+    usage: Option<&'a RawValue>,
+}
+
+#[derive(Deserialize)]
+struct Ranked {
+    index: usize,
+    relevance_score: f32,
+}
+
 #[derive(Deserialize)]
 struct Usage {
     total_tokens: u64,
@@ -62,11 +79,16 @@ impl Shape {
     pub(crate) fn bytes_max(self) -> usize {
         // An item's other members take as much as a few elements.
         let elements = self.dim.unwrap_or(DIM_MAX as usize) + 8;
-        ENVELOPE_BYTES_MAX + self.count * elements * MODEL_ELEMENT_BYTES_MAX
+        // An escape has up to three times the bytes of its character.
+        let repeated = 3 * self.ranked_bytes.unwrap_or(0);
+        ENVELOPE_BYTES_MAX + self.count * elements * MODEL_ELEMENT_BYTES_MAX + repeated
     }
 
     /// Reads an answer, or says what it has instead.
     pub(crate) fn read(self, body: &[u8]) -> Result<Answer, String> {
+        if self.ranked_bytes.is_some() {
+            return self.read_scores(body);
+        }
         let Body { data, usage, model } =
             serde_json::from_slice(body).map_err(|_| "no JSON with a list of embeddings")?;
         if data.len() != self.count {
@@ -78,10 +100,28 @@ impl Shape {
             let place = place.ok_or("an index that is repeated or too high")?;
             *place = Some(self.vector(embedding)?);
         }
-        let usage = usage.and_then(|usage| serde_json::from_str::<Usage>(usage.get()).ok());
-        let tokens = usage.map_or(0, |usage| usage.total_tokens);
+        let tokens = tokens(usage);
         let model = BuildHasherDefault::<DefaultHasher>::new().hash_one(model.map(RawValue::get));
         Ok(Answer { vectors: vectors.into_iter().flatten().collect(), tokens, model })
+    }
+
+    /// Each score is a vector of one element.
+    fn read_scores(self, body: &[u8]) -> Result<Answer, String> {
+        let Ranking { mut results, usage } = serde_json::from_slice(body)
+            .map_err(|_| "no JSON with `results` of `index` and `relevance_score`")?;
+        results.sort_unstable_by_key(|ranked| ranked.index);
+        if !results.iter().map(|ranked| ranked.index).eq(0..self.count) {
+            return Err(format!(
+                "{} scores that are not one for each of {} texts",
+                results.len(),
+                self.count
+            ));
+        }
+        if !results.iter().all(|ranked| ranked.relevance_score.is_finite()) {
+            return Err("a score that is not finite".to_owned());
+        }
+        let vectors = results.iter().map(|ranked| Vector::from([ranked.relevance_score])).collect();
+        Ok(Answer { vectors, tokens: tokens(usage), model: 0 })
     }
 
     fn vector(self, embedding: &RawValue) -> Result<Vector, String> {
@@ -101,6 +141,12 @@ impl Shape {
         }
         Ok(elements.into())
     }
+}
+
+fn tokens(usage: Option<&RawValue>) -> u64 {
+    usage
+        .and_then(|usage| serde_json::from_str::<Usage>(usage.get()).ok())
+        .map_or(0, |usage| usage.total_tokens)
 }
 
 /// The little-endian floats of a JSON string of base64.
@@ -140,7 +186,7 @@ mod tests {
 
     fn read(items: &str) -> Result<Vec<Vec<f32>>, String> {
         let body = format!(r#"{{"data":[{items}],"usage":null}}"#);
-        let answer = Shape { count: 2, dim: Some(2) }.read(body.as_bytes())?;
+        let answer = Shape { count: 2, dim: Some(2), ranked_bytes: None }.read(body.as_bytes())?;
         Ok(answer.vectors.iter().map(|vector| vector.to_vec()).collect())
     }
 

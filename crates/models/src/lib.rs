@@ -1,4 +1,5 @@
-//! Turns texts into vectors, by models behind endpoints that speak OpenAI's protocol.
+//! Turns texts into vectors, by models behind endpoints that speak OpenAI's protocol. A reranker gives
+//! scores in the same way.
 //!
 //! It runs no model, and knows no rows and no requests. `models` finds a model by name. `model` cuts
 //! texts into calls, and limits, repeats and caches them. `endpoint` makes one call, and `answer`

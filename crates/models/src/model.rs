@@ -110,6 +110,8 @@ struct Terms {
     last_start: Option<Instant>,
     /// For rows: their circle. Each call that is under way has a sender, by which its job waits for it.
     payer: Option<(Arc<str>, mpsc::Sender<()>)>,
+    /// For a reranker: what the texts are scored for.
+    question: Option<Arc<str>>,
 }
 
 /// A text as it is sent, with its number among the different ones of its job.
@@ -191,11 +193,33 @@ impl Model {
     /// # Errors
     /// Those of [`rows`](Self::rows). One that is `Unavailable` has no time to wait.
     pub async fn queries(self: &Arc<Self>, job: Job<'_>) -> Result<Embedded> {
-        let embedded = self.embed(job, Terms::new(Side::Queries, job.time_left)).await;
-        embedded.map_err(|error| match error.kind() == ErrorKind::Unavailable {
-            true => Error::unavailable(error.message()),
-            false => error,
-        })
+        self.embed(job, Terms::new(Side::Queries, job.time_left)).await.map_err(given_up)
+    }
+
+    /// Has a reranker score texts for a question.
+    ///
+    /// # Errors
+    /// Those of [`queries`](Self::queries), and `Invalid` if it refuses a text.
+    pub async fn scores(
+        self: &Arc<Self>,
+        question: &str,
+        texts: &[&str],
+        time_left: Duration,
+    ) -> Result<Vec<f32>> {
+        let question = Some([&self.config.query_prefix, question].concat().into());
+        let terms = Terms { question, dim: Some(1), ..Terms::new(Side::Queries, time_left) };
+        let (numbers, mut scores) = (Vec::from_iter(0..texts.len()), vec![0.0; texts.len()]);
+        let sent = |number: usize| [&self.config.row_prefix, self.cut(texts[number])].concat();
+        for (number, outcome) in
+            self.call_for_all(&terms, &numbers, &sent).await.map_err(given_up)?
+        {
+            let bytes = texts[number].len();
+            let refused = |reason| {
+                format!("a text of {bytes} bytes was refused, and `cut_bytes` may help: {reason}")
+            };
+            scores[number] = outcome.map_err(|reason| Error::invalid(refused(reason)))?[0];
+        }
+        Ok(scores)
     }
 
     /// Asks the model how many dimensions its vectors have.
@@ -315,6 +339,11 @@ impl Model {
     }
 }
 
+/// The error of a search, which a client should not repeat if the model is down.
+fn given_up(error: Error) -> Error {
+    if error.kind() == ErrorKind::Unavailable { Error::unavailable(error.message()) } else { error }
+}
+
 impl Receipt {
     /// Says that the rows are written, so that their vectors need not be kept.
     pub fn settle(self) {
@@ -327,6 +356,15 @@ impl Terms {
         // The last attempt needs time too.
         let last_start = Instant::now().checked_add(time_left / 4 * 3);
         let (refusals, quoting) = (Refusals::Stop, Quoting::Words);
-        Self { side, fields: side, dim: None, refusals, quoting, last_start, payer: None }
+        Self {
+            side,
+            fields: side,
+            dim: None,
+            refusals,
+            quoting,
+            last_start,
+            payer: None,
+            question: None,
+        }
     }
 }

@@ -48,6 +48,30 @@ impl Models {
     /// # Errors
     /// `Invalid` if there is none, and `Denied` if its `for` leaves the collection out.
     pub fn named(&self, name: &str, collection: Object<'_>) -> Result<&Arc<Model>> {
+        let model = self.any(name, collection)?;
+        if model.config().is_reranker() {
+            return Err(Error::invalid(format!(
+                "model `{name}` is a reranker, and embeds nothing"
+            )));
+        }
+        Ok(model)
+    }
+
+    /// The reranker of a name.
+    ///
+    /// # Errors
+    /// As [`named`](Self::named).
+    pub fn reranker(&self, name: &str, collection: Object<'_>) -> Result<&Arc<Model>> {
+        let model = self.any(name, collection)?;
+        if !model.config().is_reranker() {
+            return Err(Error::invalid(format!(
+                "model `{name}` is no reranker, since its url does not end in /rerank"
+            )));
+        }
+        Ok(model)
+    }
+
+    fn any(&self, name: &str, collection: Object<'_>) -> Result<&Arc<Model>> {
         let usable = self.usable(collection);
         if let Some(model) = usable.iter().find(|model| model.name() == name) {
             return Ok(model);

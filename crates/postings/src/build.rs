@@ -8,7 +8,7 @@ use crate::sparse::SparseVector;
 use crate::unpacked::Unpacked;
 use hashbrown::HashTable;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
-use vicinal_text::Analyser;
+use vicinal_text::{Analyser, column_key, end_key};
 use vicinal_types::Cancel;
 use vicinal_types::limits::{PHRASE_SLOP_MAX, TEXT_WEIGHT_MAX};
 
@@ -43,22 +43,49 @@ impl TextBuilder {
         Self { has_positions: false, ..Self::new(analyser) }
     }
 
-    /// Adds a row: the text of each column or item, with its weight.
+    /// Adds a row: the text of each column or item, with its weight. No query can ask for a column.
     ///
     /// # Panics
     /// If a weight is 0 or above [`TEXT_WEIGHT_MAX`].
     pub fn push<'a>(&mut self, texts: impl IntoIterator<Item = (&'a str, u8)>) {
-        let (row, mut length, mut first) = (self.lengths.len(), 0, 0_u32);
-        for (text, weight) in texts {
-            assert!((1..=TEXT_WEIGHT_MAX).contains(&weight), "a weight of {weight}");
-            let count = self.analyser.each_word(text, &mut |word| {
-                let position = first.saturating_add(word.position);
-                self.keys.add(word.text.as_bytes(), row, [weight.into(), position]);
-                length = counted(length, weight.into());
-            });
-            if count > 0 {
-                first = first.saturating_add(count).saturating_add(TEXT_GAP);
+        self.push_columns([texts]);
+    }
+
+    /// Adds a row: for each column its texts with their weights.
+    ///
+    /// # Panics
+    /// As [`push`](Self::push).
+    pub fn push_columns<'a, T: IntoIterator<Item = (&'a str, u8)>>(
+        &mut self,
+        columns: impl IntoIterator<Item = T>,
+    ) {
+        let (row, mut length, mut first, mut starts) = (self.lengths.len(), 0, 0_u32, Vec::new());
+        let has_markers = self.has_positions && !self.analyser.is_first();
+        for (column, texts) in columns.into_iter().enumerate() {
+            starts.extend((column > 0 && has_markers).then_some(first));
+            for (text, weight) in texts {
+                assert!((1..=TEXT_WEIGHT_MAX).contains(&weight), "a weight of {weight}");
+                let count = self.analyser.each_word(text, &mut |word| {
+                    let position = first.saturating_add(word.position);
+                    word.forms().for_each(|form| {
+                        self.keys.add(form.as_bytes(), row, [weight.into(), position])
+                    });
+                    length = counted(length, weight.into());
+                    for form in word.forms().filter(|_| has_markers && word.parts > 1) {
+                        self.keys.add(
+                            end_key(form).as_bytes(),
+                            row,
+                            [1, position.saturating_add(word.parts - 1)],
+                        );
+                    }
+                });
+                if count > 0 {
+                    first = first.saturating_add(count).saturating_add(TEXT_GAP);
+                }
             }
+        }
+        for (column, start) in (1..).zip(starts).filter(|_| length > 0) {
+            self.keys.add(column_key(column).as_bytes(), row, [1, start]);
         }
         self.lengths.push(length);
     }

@@ -1,145 +1,178 @@
-//! Which rows have some words, or a phrase.
+//! Which rows meet the conditions of a query.
 
-use crate::format::{END, LAST, List};
+use crate::format::END;
+use crate::phrases::PhraseTest;
 use crate::postings::Postings;
-use crate::reader::Reader;
-use vicinal_text::{Phrase, Query};
+use crate::reader::{Reader, next_of};
+use vicinal_text::{Condition, Phrase, Query};
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
-/// Rows or positions between two looks at the deadline.
-const STRIDE: usize = 16_384;
+/// Finds sets of rows in some postings.
+#[derive(Clone, Copy)]
+pub(crate) struct Sets<'a> {
+    pub(crate) postings: &'a Postings,
+    pub(crate) cancel: &'a Cancel,
+}
 
 impl Postings {
-    /// The rows with `words_min` of the query's different words, or with all if it has fewer. Extra
-    /// words and phrases do not count. A query without words finds no row.
+    /// The rows that a search for a query can find: those with `words_min` of its units, or with all if it has
+    /// fewer, which meet its conditions. A query without words finds no row.
     ///
     /// # Errors
     /// If it is cancelled.
-    pub fn rows_with_words(
+    pub fn rows_matching(
         &self,
         query: &Query,
         words_min: usize,
         cancel: &Cancel,
     ) -> Result<Bitmap, Stopped> {
-        let words = query.words().filter(|(_, word)| !word.is_extra);
-        let mut readers: Vec<_> = words.map(|(text, _)| Reader::new(self.list(text))).collect();
-        let needed = words_min.min(readers.len()).max(1);
-        let (mut found, mut counts) = (Bitmap::new(self.row_count() as usize), vec![0_u16; STRIDE]);
-        let stride = u32::try_from(STRIDE).expect("a small number");
-        let mut end = 0;
-        while let Some(start @ ..=LAST) = readers.iter_mut().map(|reader| reader.seek(end)).min() {
-            cancel.check()?;
-            end = start + stride;
-            for reader in &mut readers {
-                let mut next = start;
-                while reader.seek(next) < end {
-                    for row in reader.rows().iter().take_while(|row| **row < end) {
-                        let count = &mut counts[(row - start) as usize];
-                        *count += 1;
-                        if usize::from(*count) == needed {
-                            found.insert(*row);
-                        }
-                        next = row + 1;
+        let (sets, mut rows) = (Sets { postings: self, cancel }, None);
+        for phrase in query.required() {
+            rows = Some(sets.with_phrase(phrase, rows.as_ref())?);
+        }
+        // A required phrase is made of units.
+        if rows.is_none() || words_min > 1 {
+            rows = Some(sets.with_units(query, words_min, rows.as_ref())?);
+        }
+        Ok(sets.with_the_rest(query, rows)?.expect("one of both has made a set"))
+    }
+}
+
+impl Sets<'_> {
+    /// Those of some rows that have enough units. None stands for all rows.
+    pub(crate) fn with_units(
+        self,
+        query: &Query,
+        words_min: usize,
+        within: Option<&Bitmap>,
+    ) -> Result<Bitmap, Stopped> {
+        let (units, mut found) = (query.units(), self.empty());
+        if words_min <= 1 || units.len() <= 1 {
+            units.into_iter().try_for_each(|unit| self.add(unit, within, &mut found))?;
+        } else if words_min >= units.len() {
+            return self.with_all(units, within);
+        } else {
+            let mut counts = vec![0_u16; found.len()];
+            for unit in units {
+                for row in self.with_all([unit].into_iter(), within)?.iter() {
+                    counts[row as usize] += 1;
+                    if usize::from(counts[row as usize]) == words_min {
+                        found.insert(row);
                     }
                 }
             }
-            counts.fill(0);
         }
         Ok(found)
     }
 
-    /// The rows that have a phrase within one of their texts.
-    ///
-    /// # Errors
-    /// If it is cancelled.
-    pub fn rows_with_phrase(&self, phrase: &Phrase, cancel: &Cancel) -> Result<Bitmap, Stopped> {
-        let mut test = PhraseTest::new(self, phrase, |word| self.list(word));
-        let (mut found, mut row) = (Bitmap::new(self.row_count() as usize), 0);
-        while row != END {
-            if test.holds(row, cancel)? {
-                found.insert(row);
+    /// Those of some rows that have no excluded phrase, and meet the compound conditions.
+    pub(crate) fn with_the_rest(
+        self,
+        query: &Query,
+        mut rows: Option<Bitmap>,
+    ) -> Result<Option<Bitmap>, Stopped> {
+        if query.compound().next().is_some() {
+            rows = Some(self.with_all(query.compound(), rows.as_ref())?);
+        }
+        for phrase in query.excluded() {
+            let unwanted = self.with_phrase(phrase, rows.as_ref())?;
+            rows.get_or_insert_with(|| Bitmap::full(unwanted.len())).subtract(&unwanted);
+        }
+        Ok(rows)
+    }
+
+    /// Those of some rows that meet all of at least one condition. The rarest is asked first.
+    pub(crate) fn with_all<'c>(
+        self,
+        all: impl Iterator<Item = &'c Condition>,
+        within: Option<&Bitmap>,
+    ) -> Result<Bitmap, Stopped> {
+        let (mut all, mut rows) = (Vec::from_iter(all), None);
+        all.sort_by_cached_key(|condition| self.rows_at_most(condition));
+        for condition in all {
+            let mut found = self.empty();
+            self.add(condition, rows.as_ref().or(within), &mut found)?;
+            rows = Some(found);
+        }
+        Ok(rows.unwrap_or_else(|| self.empty()))
+    }
+
+    fn with_phrase(self, phrase: &Phrase, within: Option<&Bitmap>) -> Result<Bitmap, Stopped> {
+        let mut found = self.empty();
+        self.add_phrase(phrase, within, &mut found).map(|()| found)
+    }
+
+    fn empty(self) -> Bitmap {
+        Bitmap::new(self.postings.row_count() as usize)
+    }
+
+    fn rows_at_most(self, condition: &Condition) -> usize {
+        match condition {
+            Condition::Word(key) => self.postings.word_rows(key),
+            Condition::Phrase(phrase) => {
+                phrase.keys().map(|key| self.postings.word_rows(key)).min().unwrap_or(0)
             }
-            row = test.words.iter_mut().fold(row + 1, |row, word| word.reader.seek(row));
-        }
-        Ok(found)
-    }
-}
-
-/// Tests ascending rows for a phrase.
-pub(crate) struct PhraseTest<'a> {
-    /// Its different words.
-    words: Vec<PhraseWord<'a>>,
-    /// Each word in turn, by its place in `words`, with its position in the phrase. Empty if the
-    /// order is unknown or does not matter.
-    order: Vec<(usize, u32)>,
-    slop: u32,
-    /// The position that each begun match has come to, and the slop that it has left.
-    begun: Vec<(u32, u32)>,
-    /// Steps since the last look at the deadline.
-    steps: usize,
-}
-
-struct PhraseWord<'a> {
-    reader: Reader<'a>,
-    positions: Vec<u32>,
-}
-
-impl<'a> PhraseTest<'a> {
-    pub(crate) fn new(
-        postings: &Postings,
-        phrase: &Phrase,
-        list: impl Fn(&str) -> List<'a>,
-    ) -> Self {
-        let mut texts: Vec<_> = phrase.words().map(|(text, _)| text).collect();
-        texts.sort_unstable();
-        texts.dedup();
-        let has_order = postings.kind().has_positions() && phrase.words().len() > 1;
-        let placed = |(text, position)| (texts.partition_point(|other| *other < text), position);
-        let order = phrase.words().filter(|_| has_order).map(placed).collect();
-        let word = |text| PhraseWord { reader: Reader::new(list(text)), positions: Vec::new() };
-        let words = texts.into_iter().map(word).collect();
-        Self { words, order, slop: phrase.slop(), begun: Vec::new(), steps: 0 }
-    }
-
-    pub(crate) fn holds(&mut self, row: u32, cancel: &Cancel) -> Result<bool, Stopped> {
-        self.count_steps(self.words.len(), cancel)?;
-        if !self.words.iter_mut().all(|word| word.reader.seek(row) == row) {
-            return Ok(false);
-        }
-        let Some(&(first, _)) = self.order.first() else { return Ok(true) };
-        for word in &mut self.words {
-            word.positions.clear();
-            word.reader.positions(&mut word.positions);
-        }
-        self.begun.clear();
-        self.begun
-            .extend(self.words[first].positions.iter().map(|position| (*position, self.slop)));
-        for at in 1..self.order.len() {
-            let (word, distance) = (self.order[at].0, self.order[at].1 - self.order[at - 1].1);
-            self.count_steps(self.begun.len() + self.words[word].positions.len(), cancel)?;
-            // The earliest position that fits leaves the most slop for the words after it.
-            let mut positions = self.words[word].positions.iter().peekable();
-            self.begun.retain_mut(|(reached, slop)| {
-                let due = reached.saturating_add(distance);
-                while positions.next_if(|position| **position < due).is_some() {}
-                let fitting = positions.peek().filter(|position| ***position - due <= *slop);
-                fitting
-                    .map(|position| (*reached, *slop) = (**position, *slop - (**position - due)))
-                    .is_some()
-            });
-            if self.begun.is_empty() {
-                return Ok(false);
+            Condition::Any(any) => any.iter().map(|one| self.rows_at_most(one)).sum(),
+            Condition::All(all, _) => {
+                all.iter().map(|one| self.rows_at_most(one)).min().unwrap_or(0)
             }
         }
-        Ok(true)
     }
 
-    fn count_steps(&mut self, steps: usize, cancel: &Cancel) -> Result<(), Stopped> {
-        self.steps += steps;
-        if self.steps >= STRIDE {
-            self.steps = 0;
-            cancel.check()?;
+    /// Adds those of some rows that meet a condition.
+    fn add(
+        self,
+        condition: &Condition,
+        within: Option<&Bitmap>,
+        found: &mut Bitmap,
+    ) -> Result<(), Stopped> {
+        self.cancel.check()?;
+        match condition {
+            Condition::Word(key) => add_list(Reader::new(self.postings.list(key)), within, found),
+            Condition::Phrase(phrase) => self.add_phrase(phrase, within, found)?,
+            Condition::Any(any) => any.iter().try_for_each(|one| self.add(one, within, found))?,
+            Condition::All(all, none) => {
+                let (mut rows, mut unwanted) = (self.with_all(all.iter(), within)?, self.empty());
+                none.iter().try_for_each(|one| self.add(one, Some(&rows), &mut unwanted))?;
+                rows.subtract(&unwanted);
+                found.unite(&rows);
+            }
         }
         Ok(())
     }
+
+    fn add_phrase(
+        self,
+        phrase: &Phrase,
+        within: Option<&Bitmap>,
+        found: &mut Bitmap,
+    ) -> Result<(), Stopped> {
+        self.cancel.check()?;
+        let mut test =
+            PhraseTest::new(self.postings, phrase, |word| self.postings.list(word), self.cancel);
+        let mut row = test.next(0, within)?;
+        while row != END {
+            found.insert(row);
+            row = test.next(row + 1, within)?;
+        }
+        Ok(())
+    }
+}
+
+/// It reads only the blocks that may have a row of the set.
+fn add_list(mut reader: Reader<'_>, within: Option<&Bitmap>, found: &mut Bitmap) {
+    let (len, mut next) = (found.len(), 0);
+    let mut bits = std::mem::replace(found, Bitmap::new(0)).into_words();
+    while let from = next_of(within, next)
+        && from != END
+        && reader.seek(from) != END
+    {
+        let rows = reader.rows();
+        for row in rows {
+            let at = *row as usize / 64;
+            bits[at] |= 1 << (row % 64) & within.map_or(u64::MAX, |set| set.words()[at]);
+        }
+        next = rows[rows.len() - 1] + 1;
+    }
+    *found = Bitmap::from_words(bits, len);
 }

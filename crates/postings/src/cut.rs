@@ -8,7 +8,7 @@ use crate::reader::Reader;
 use crate::unpacked::Unpacked;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use vicinal_text::{Phrase, Query};
+use vicinal_text::{Phrase, Query, end_key};
 use vicinal_types::Cancel;
 
 /// What a search or a condition reads of postings.
@@ -24,11 +24,7 @@ impl Asked<'_> {
     /// The keys of its lists, ascending.
     pub fn keys(self) -> Vec<Vec<u8>> {
         let mut keys: Vec<Vec<u8>> = match self {
-            Self::Words(query) => {
-                let phrases = query.required().chain(query.excluded()).flat_map(Phrase::words);
-                let words = query.words().map(|(word, _)| word);
-                words.chain(phrases.map(|(word, _)| word)).map(Vec::from).collect()
-            }
+            Self::Words(query) => query.keys().into_iter().map(Vec::from).collect(),
             Self::Indexes(vector) => {
                 vector.pairs().iter().map(|(index, _)| sparse_key(*index).to_vec()).collect()
             }
@@ -55,7 +51,18 @@ impl Postings {
             BTreeMap::from_iter(asked.keys().into_iter().map(|key| (key.clone(), self.list(key))));
         if let Asked::Words(query) = asked {
             for (_, pattern) in query.patterns() {
-                lists.extend(self.lists_of(pattern.forms(), cancel)?);
+                let forms = pattern.forms();
+                lists.extend(self.lists_of(forms, cancel)?);
+                let words = forms
+                    .phrases
+                    .iter()
+                    .flat_map(Phrase::keys)
+                    .flat_map(|key| [key.to_owned(), end_key(key)]);
+                lists.extend(
+                    words
+                        .chain(forms.spellings.iter().cloned())
+                        .map(|key| (key.clone().into(), self.list(key))),
+                );
             }
         }
         let lengths = self.lengths().map(|all| rows.clone().map(|row| all.of(row)).collect());

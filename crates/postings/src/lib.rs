@@ -37,6 +37,7 @@ mod cut;
 mod error;
 mod format;
 mod merge;
+mod phrases;
 mod postings;
 mod reader;
 mod score;

@@ -3,7 +3,7 @@
 use crate::error::OpenError;
 use crate::format::{self, Dictionary, Head, Kind, Lengths, List, Sections, Union, Writer};
 use std::sync::Arc;
-use vicinal_text::Query;
+use vicinal_text::{Query, end_key};
 
 /// For each key, the rows that have it. Rows count from 0. It never changes, and clones are cheap.
 #[derive(Clone, Debug)]
@@ -12,6 +12,8 @@ pub struct Postings {
     sections: Sections,
     /// The rows that have a word, and the sum of their lengths.
     pub(crate) totals: (u64, u64),
+    /// Whether some word is a whole name with parts.
+    pub(crate) has_names: bool,
     /// The lists of one query's patterns, by their ascending keys.
     pub(crate) unions: Vec<(String, Arc<Union>)>,
 }
@@ -83,7 +85,11 @@ impl Postings {
     }
 
     fn new(head: Head, sections: Sections) -> Self {
-        let postings = Self { head, sections, totals: (0, 0), unions: Vec::new() };
-        Self { totals: postings.totals_of(0..postings.row_count()), ..postings }
+        let postings =
+            Self { head, sections, totals: (0, 0), has_names: false, unions: Vec::new() };
+        let (start, mut entries) = (end_key(""), postings.dictionary().entries());
+        let has_names = entries.advance_to(start.as_bytes()).is_some()
+            && entries.key().starts_with(start.as_bytes());
+        Self { totals: postings.totals_of(0..postings.row_count()), has_names, ..postings }
     }
 }

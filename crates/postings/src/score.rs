@@ -26,7 +26,7 @@ impl Bm25 {
     /// The most that each of the query's words can add.
     pub(crate) fn weights(self, query: &Query, statistics: &Statistics) -> Vec<f32> {
         assert_eq!(query.words().len(), statistics.word_rows.len(), "the statistics of this query");
-        let counts = query.words().map(|(_, word)| f64::from(word.count));
+        let counts = query.weights(&statistics.word_rows).into_iter();
         let weight = |(count, idf): (f64, f64)| (count * idf * (f64::from(self.k1) + 1.0)) as f32;
         counts.zip(statistics.idfs()).map(weight).collect()
     }

@@ -7,16 +7,19 @@ mod sweep;
 mod term;
 mod windows;
 
-use crate::conditions::PhraseTest;
+use crate::conditions::Sets;
 use crate::format::{Kind, sparse_key};
+use crate::phrases::PhraseTest;
 use crate::postings::Postings;
-use crate::reader::Reader;
+use crate::reader::{Probed, Reader};
 use crate::score::{Bm25, Scorer, Summands};
 use crate::sparse::SparseVector;
 use crate::statistics::Statistics;
+use candidates::Candidates;
 use run::Run;
 use std::cmp::Ordering;
-use vicinal_text::{Phrase, Query};
+use term::Term;
+use vicinal_text::{Condition, Query};
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
 /// How lists are read. All ways give the same answer.
@@ -58,7 +61,7 @@ pub struct TextQuery<'a> {
     pub statistics: &'a Statistics,
     /// The parameters.
     pub bm25: Bm25,
-    /// With 1, a row needs any word. More are counted as by [`Postings::rows_with_words`].
+    /// How many of the query's [units](Query::units) a row needs.
     pub words_min: usize,
 }
 
@@ -102,9 +105,9 @@ impl Postings {
     pub fn search_text(&self, text: &TextQuery<'_>, search: &Search<'_>) -> Result<Found, Stopped> {
         let TextQuery { query, statistics, bm25, words_min } = *text;
         assert_eq!(query.patterns().len(), self.unions.len(), "a union for each pattern");
-        let main_count = query.words().filter(|(_, word)| !word.is_extra).count();
-        let needs_all = words_min >= main_count.max(2);
-        let narrowed = self.narrowed(query, if needs_all { 1 } else { words_min }, search)?;
+        let needs_all = words_min >= query.units().len().max(2);
+        let narrowed =
+            self.narrowed(query, if needs_all { None } else { Some(words_min) }, search)?;
         let search = Search { passing: narrowed.as_ref().or(search.passing), ..*search };
         let weights = bm25.weights(query, statistics);
         let lengths = self.lengths().expect("postings of texts");
@@ -112,19 +115,46 @@ impl Postings {
 
         let mut run = Run::new(self, scorer, search);
         run.terms.reserve(weights.len());
-        for ((text, word), weight) in query.words().zip(weights) {
-            run.add(self.list(text), weight).is_required = needs_all && !word.is_extra;
+        for ((text, _), weight) in query.words().zip(weights) {
+            run.add(self.list(text), weight);
         }
         let texts: Vec<_> = query.words().map(|(text, _)| text).collect();
         let place = |text: &str| texts.partition_point(|other| *other < text);
-        for (text, _) in query.required().flat_map(Phrase::words) {
-            run.terms[place(text)].is_required = true;
+        for unit in query.units().filter(|_| needs_all) {
+            if let Condition::Word(text) = unit {
+                run.terms[place(text)].is_required = true;
+            }
         }
-        let test =
-            |phrase| PhraseTest::new(self, phrase, |text| run.terms[place(text)].reader.list);
+        for phrase in query.required() {
+            let needed = phrase.keys().enumerate().filter(|(at, _)| phrase.needs(*at));
+            needed.for_each(|(_, text)| run.terms[place(text)].is_required = true);
+        }
+        let tested = query.required().filter(|phrase| phrase.has_order() || !phrase.needs(0));
+        let list = |text: &str| run.terms[place(text)].reader.list;
         run.phrases =
-            query.required().filter(|phrase| phrase.words().len() > 1).map(test).collect();
+            tested.map(|phrase| PhraseTest::new(self, phrase, list, search.cancel)).collect();
         run.finish()
+    }
+
+    /// The scores of some ascending rows, whether or not they meet the query's conditions.
+    ///
+    /// # Panics
+    /// As [`search_text`](Self::search_text).
+    #[expect(clippy::cast_possible_truncation, reason = "a score is its sum, rounded to f32")]
+    pub fn scores(&self, text: &TextQuery<'_>, rows: Vec<u32>) -> Vec<f32> {
+        let weights = text.bm25.weights(text.query, text.statistics);
+        let lengths = self.lengths().expect("postings of texts");
+        let scorer = Scorer::Words(text.bm25.formula(text.statistics, &weights), lengths);
+        let (mut all, mut room) =
+            (Candidates { sums: vec![0.0; rows.len()], rows }, Default::default());
+        for ((word, _), weight) in text.query.words().zip(weights) {
+            Term::new(self.list(word), scorer, weight).add_to(
+                &mut all,
+                &mut Probed::default(),
+                &mut room,
+            );
+        }
+        all.sums.into_iter().map(|sum| sum as f32).collect()
     }
 
     /// For each word of a query, its count in one row and its summand.
@@ -176,22 +206,24 @@ impl Postings {
         (list.row_count, up.max(down))
     }
 
-    /// The passing rows that have enough words and no excluded phrase. None if nothing is asked.
+    /// The passing rows that meet what the ways do not test themselves. None if that is nothing. Without
+    /// `words_min`, all units are needed.
     fn narrowed(
         &self,
         query: &Query,
-        words_min: usize,
+        words_min: Option<usize>,
         search: &Search<'_>,
     ) -> Result<Option<Bitmap>, Stopped> {
-        let mut rows = (words_min > 1)
-            .then(|| self.rows_with_words(query, words_min, search.cancel))
-            .transpose()?;
-        for phrase in query.excluded() {
-            search.cancel.check()?;
-            let rows = rows.get_or_insert_with(|| Bitmap::full(self.row_count() as usize));
-            rows.subtract(&self.rows_with_phrase(phrase, search.cancel)?);
-        }
-        if let Some((rows, passing)) = rows.as_mut().zip(search.passing) {
+        let (sets, passing) = (Sets { postings: self, cancel: search.cancel }, search.passing);
+        let mut compound =
+            query.units().filter(|unit| !matches!(unit, Condition::Word(_))).peekable();
+        let rows = match words_min {
+            None => compound.peek().is_some().then(|| sets.with_all(compound, passing)),
+            Some(..=1) if query.required().next().is_some() || query.is_met_by_any_word() => None,
+            Some(words_min) => Some(sets.with_units(query, words_min, passing)),
+        };
+        let mut rows = sets.with_the_rest(query, rows.transpose()?)?;
+        if let Some((rows, passing)) = rows.as_mut().zip(passing) {
             rows.intersect(passing);
         }
         Ok(rows)

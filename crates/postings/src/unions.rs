@@ -1,13 +1,14 @@
-//! The one list of all words that a prefix or a typo stands for.
+//! The one list of all words that a pattern stands for.
 //!
-//! A row's count in it is the sum of the words' counts. That depends on the row alone, so no list of
+//! A row's count in it is the sum of the words' counts, or that of another spelling if it is higher. That depends on the row alone, so no list of
 //! words travels between segments, and none needs a limit.
 
 use crate::error::BuildError;
-use crate::format::{BLOCK_ROWS, List, Union, read_positions};
+use crate::format::{BLOCK_ROWS, END, List, Union, read_positions};
+use crate::phrases::PhraseTest;
 use crate::postings::Postings;
 use std::collections::BTreeMap;
-use vicinal_text::{Forms, Near, Pattern, Verdict};
+use vicinal_text::{Forms, Near, Pattern, Verdict, is_marker};
 use vicinal_types::{Cancel, Stopped};
 
 /// The rows of the lists are sorted if the postings have so many times as many. Otherwise they are
@@ -20,6 +21,9 @@ const STRIDE: usize = 4_096;
 /// No UTF-8 has this byte, so it sorts behind all ways to go on.
 const BEHIND_ALL: u8 = 0xff;
 
+/// Ascending rows, and the count of each.
+type Counted = (Vec<u32>, Vec<u32>);
+
 impl Postings {
     /// Joins the lists of all words that a pattern stands for.
     ///
@@ -29,19 +33,66 @@ impl Postings {
     /// # Panics
     /// If these are no postings of texts.
     pub fn union(&self, pattern: &Pattern, cancel: &Cancel) -> Result<Union, BuildError> {
-        let mut lists = self.lists_of(pattern.forms(), cancel)?;
-        if lists.len() == 1
-            && let Some((word, _)) = lists.pop_first()
-        {
-            return Ok(Union::of_word(word));
+        let (forms, dictionary) = (pattern.forms(), self.dictionary());
+        let mut lists = self.lists_of(forms, cancel)?;
+        let spelled =
+            forms.spellings.iter().map(String::as_bytes).filter(|word| !lists.contains_key(*word));
+        let spelled =
+            Vec::from_iter(spelled.filter_map(|word| Some((word, dictionary.find(word)?))));
+        let mut of_phrases = self.places_of_phrases(forms, cancel)?;
+        if lists.len() + spelled.len() == 1 && of_phrases.is_empty() {
+            return Ok(Union::of_word(
+                lists.pop_first().map_or_else(|| spelled[0].0.to_vec(), |(word, _)| word),
+            ));
         }
-        let lists = Vec::from_iter(lists.into_values());
-        let (rows, counts) = self.added(&lists, cancel)?;
+        let mut lists = Vec::from_iter(lists.into_values());
+        let mut counted = self.added(&lists, cancel)?;
+        for (_, list) in spelled {
+            counted = merged(counted, self.added(&[list], cancel)?, u32::max);
+            lists.push(list);
+        }
+        let count = |of: &[(u32, u32)]| (of[0].0, u32::try_from(of.len()).unwrap_or(u32::MAX));
+        let (rows, counts) =
+            merged(counted, of_phrases.chunk_by(|a, b| a.0 == b.0).map(count).unzip(), add);
         let has_places = pattern.is_in_phrase() && self.kind().has_positions();
-        let places = has_places.then(|| places_of(&lists, cancel)).transpose()?;
+        let places =
+            has_places.then(|| places_of(&lists, cancel)).transpose()?.map(|mut places| {
+                places.append(&mut of_phrases);
+                places.sort();
+                places.dedup();
+                places
+            });
         let lengths = self.lengths().expect("postings of texts");
         let mean_length = self.totals.1 as f64 / f64::from(self.row_count().max(1));
         Union::packed((&rows, &counts), places.as_deref(), (lengths, mean_length))
+    }
+
+    /// The rows and first positions of the phrases among some forms, ascending.
+    fn places_of_phrases(
+        &self,
+        forms: &Forms,
+        cancel: &Cancel,
+    ) -> Result<Vec<(u32, u32)>, Stopped> {
+        let mut places = Vec::new();
+        for phrase in
+            forms.phrases.iter().filter(|phrase| phrase.keys().all(|word| self.word_rows(word) > 0))
+        {
+            let mut test = PhraseTest::new(self, phrase, |word| self.list(word), cancel);
+            let mut row = test.next(0, None)?;
+            while row != END {
+                // Without positions it counts once.
+                places.extend(
+                    test.found
+                        .iter()
+                        .map(|of| (row, of.first))
+                        .chain(test.found.is_empty().then_some((row, 0))),
+                );
+                row = test.next(row + 1, None)?;
+            }
+        }
+        places.sort();
+        places.dedup();
+        Ok(places)
     }
 
     /// The words that are among some forms, with their lists.
@@ -85,6 +136,7 @@ impl Postings {
             }
             wanted.clear();
             match str::from_utf8(entries.key()).map_or(Verdict::Short, |word| near.judge(word)) {
+                Verdict::Match if is_marker(entries.key()) => {}
                 Verdict::Match => _ = lists.insert(entries.key().to_vec(), list),
                 Verdict::Short => {}
                 Verdict::Astray { shared, next } => {
@@ -100,9 +152,7 @@ impl Postings {
     }
 
     /// The rows of some lists, ascending, and the sum of each one's counts.
-    fn added(&self, lists: &[List<'_>], cancel: &Cancel) -> Result<(Vec<u32>, Vec<u32>), Stopped> {
-        // As a word's own count, it stays within 31 bits.
-        let add = |sum: u32, count: u32| sum.saturating_add(count).min(i32::MAX.cast_unsigned());
+    fn added(&self, lists: &[List<'_>], cancel: &Cancel) -> Result<Counted, Stopped> {
         let listed: usize = lists.iter().map(|list| list.row_count).sum();
         if SORTED_ONE_IN * listed < self.row_count() as usize {
             let mut all = Vec::with_capacity(listed);
@@ -133,7 +183,27 @@ impl Postings {
     }
 }
 
-/// The rows and positions of the words of some lists, ascending.
+/// As a word's own count, a sum stays within 31 bits.
+#[inline]
+fn add(sum: u32, count: u32) -> u32 {
+    sum.saturating_add(count).min(i32::MAX.cast_unsigned())
+}
+
+/// The rows of both, with `join` of their counts where both have one.
+fn merged(first: Counted, second: Counted, join: fn(u32, u32) -> u32) -> Counted {
+    if second.0.is_empty() {
+        return first;
+    }
+    let mut all = Vec::from_iter(
+        [first, second].into_iter().flat_map(|(rows, counts)| rows.into_iter().zip(counts)),
+    );
+    all.sort_by_key(|(row, _)| *row);
+    all.chunk_by(|a, b| a.0 == b.0)
+        .map(|of| (of[0].0, of.iter().map(|(_, count)| *count).fold(0, join)))
+        .unzip()
+}
+
+/// The rows and positions of the words of some lists.
 fn places_of(lists: &[List<'_>], cancel: &Cancel) -> Result<Vec<(u32, u32)>, Stopped> {
     let (mut places, mut own) = (Vec::new(), Vec::new());
     each_block(lists, cancel, |positions, rows, counts| {
@@ -142,7 +212,6 @@ fn places_of(lists: &[List<'_>], cancel: &Cancel) -> Result<Vec<(u32, u32)>, Sto
             places.extend(own.drain(..).map(|position| (*row, position)));
         }
     })?;
-    places.sort();
     Ok(places)
 }
 

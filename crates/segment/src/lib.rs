@@ -19,6 +19,7 @@ mod far;
 mod fetch;
 mod filters;
 mod index_copies;
+mod labels;
 mod late_swap;
 mod memory;
 mod multi;
@@ -53,6 +54,7 @@ pub use filters::{
     without_keys,
 };
 pub use index_copies::{HotIndex, HotMemory};
+pub use labels::{KeptLabels, Labels};
 pub use memory::{Chunk, GrowingGraph, MemorySegment, MemoryView, PlacedChunk, Retained};
 pub use multi::{MultiFound, MultiQuery, MultiQuestion, MultiSearch};
 pub use names::{NameRef, RowKeys, RowName, RowNames, Sought, has_text_keys, key_ref, listed};

@@ -16,6 +16,7 @@ use vicinal_postings::{Part, Postings};
 use vicinal_types::{Cancel, ColumnId, Result};
 
 use crate::arrangement::Arrangement;
+use crate::labels::KeptLabels;
 use crate::late_swap::LateSwap;
 use crate::rows::Rows;
 
@@ -41,6 +42,8 @@ pub struct Shelf {
     multi: LateSwap<Vec<(ColumnId, Arc<StoredMulti>)>>,
     /// Held while a slice is made, and for every change. Rank: a leaf.
     making: Mutex<()>,
+    /// What facets have left here.
+    pub labels: KeptLabels,
 }
 
 /// Slices by ascending first row. There may be gaps between them.
@@ -192,7 +195,7 @@ impl Shelf {
         let of = |(_, made): &(ColumnId, Arc<Made>)| -> usize {
             made.slices.iter().map(|slice| slice.memory_bytes(made.file_bytes.is_some())).sum()
         };
-        self.made.read(|all| all.map(of).sum())
+        self.labels.bytes() + self.made.read(|all| all.map(of).sum::<usize>())
     }
 
     pub(crate) fn get(&self, recipe: &Recipe) -> Option<Arc<Made>> {

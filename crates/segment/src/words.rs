@@ -186,6 +186,50 @@ impl<'a> Slices<'a> {
         Ok(all)
     }
 
+    /// Adds the rows that a text matches to a set over the segment.
+    ///
+    /// # Errors
+    /// If it is cancelled.
+    pub fn add_matches(
+        &self,
+        query: &Query,
+        words_min: usize,
+        rows: &mut Bitmap,
+        cancel: &Cancel,
+    ) -> Result<()> {
+        for slice in &self.all {
+            rows.insert_from(
+                slice.first_row,
+                &slice.postings().rows_matching(query, words_min, cancel)?,
+            );
+        }
+        Ok(())
+    }
+
+    /// The lengths of the lists of a query's words together.
+    pub fn listed_rows(&self, query: &Query) -> u64 {
+        let of_slice = |slice: &Slice| {
+            query.words().map(|(word, _)| slice.postings().word_rows(word) as u64).sum::<u64>()
+        };
+        self.all.iter().map(of_slice).sum()
+    }
+
+    /// The scores of some ascending rows.
+    pub fn scores(&self, text: &TextQuery<'_>, mut rows: &[u32]) -> Vec<f32> {
+        let mut scores = Vec::with_capacity(rows.len());
+        for slice in &self.all {
+            let own = rows.split_off(..rows.partition_point(|row| *row < slice.rows().end));
+            if let Some(own @ [_, ..]) = own {
+                scores.extend(
+                    slice
+                        .postings()
+                        .scores(text, own.iter().map(|row| row - slice.first_row).collect()),
+                );
+            }
+        }
+        scores
+    }
+
     /// For each word of a query, its count in one row and its summand.
     pub fn summands(&self, text: &TextQuery<'_>, row: u32) -> Vec<(u32, f64)> {
         let slice = &self.all[self.all.partition_point(|slice| slice.first_row <= row) - 1];

@@ -17,6 +17,7 @@ mod inquiry;
 mod models;
 mod multi;
 mod options;
+mod page;
 mod repeats;
 mod rows;
 mod scalar_columns;

@@ -14,8 +14,8 @@ mod update;
 
 pub(crate) use carried::{Carried, carry};
 pub use clock::{CommandClock, CommandTime};
-pub use filter::encode_delete_where;
 pub(crate) use filter::{decode_filter, has_slow_filter};
+pub use filter::{encode_delete_where, replaced_part};
 pub(crate) use guard::{Guard, decode_guard};
 pub use guard::{expired, guard_parts, living, living_parts, versions_part};
 pub use key::key_part;
@@ -85,7 +85,9 @@ pub fn encode_rows(header: &Header, kind: Kind, rows: &CheckedRows, guard: Vec<P
     let mut parts = vec![part(PartKind::Ids, ColumnId(0), &ids_to_array(&rows.ids))];
     push_columns(&mut parts, &rows.vectors, &rows.scalars);
     parts.extend(guard);
-    let level = need::level_of_values(&rows.scalars);
+    let replaces = parts.iter().any(|part| part.kind == PartKind::Filter);
+    let level =
+        if replaces { NeededLevel::REPLACING.level } else { need::level_of_values(&rows.scalars) };
     filter::encode_write(Envelope { level, ..header.envelope(kind, rows.ids.len()) }, &parts)
 }
 

@@ -17,7 +17,7 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The document features that this program supports.
-const FEATURES: [Feature; 15] = [
+const FEATURES: [Feature; 16] = [
     ACCESS,
     VECTOR_OPTIONS,
     SHARDS,
@@ -33,7 +33,14 @@ const FEATURES: [Feature; 15] = [
     EXTENDED_RULES,
     RULE_FUNCTIONS,
     TRUNCATED,
+    TEXT_SETTINGS,
 ];
+
+/// An older program would find other words, or embed only the first column.
+pub const TEXT_SETTINGS: Feature = Feature {
+    feature: "synonyms, stop words, symbols, products, or a model of several columns",
+    since: "0.30.0",
+};
 
 /// An older program could not read the parameters of such an index.
 pub const TRUNCATED: Feature =

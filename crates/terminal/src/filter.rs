@@ -42,6 +42,13 @@ impl FilterArgs {
         ))
     }
 
+    /// An expression with those of the parameters that it names.
+    pub fn expression(&self, text: &str) -> Result<Filter, Failure> {
+        Ok(Self { filter: Some(String::new()), parameters: self.parameters.clone() }
+            .share_with(text)?
+            .0)
+    }
+
     /// The filter, narrowed to a tenant if there is one.
     pub fn within(&self, tenant: Option<&Keyed>) -> Result<Option<Filter>, Failure> {
         let Some(Keyed { column, key }) = tenant else { return self.filter() };

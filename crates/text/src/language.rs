@@ -35,6 +35,18 @@ impl Language {
         self.0 == Some(Algorithm::Turkish)
     }
 
+    /// Whether a part of a word with apostrophes is a word too. An article or a suffix is none.
+    pub(crate) fn keeps_part(self, part: &str, [is_first, is_last]: [bool; 2]) -> bool {
+        let letters = part.chars().count();
+        letters > 1
+            && match self.name() {
+                "french" | "italian" | "catalan" => is_last,
+                "english" => is_first || letters > 2,
+                "turkish" => is_first,
+                _ => true,
+            }
+    }
+
     pub(crate) fn fold_case(self, word: &str) -> Cow<'_, str> {
         let cases = CaseMapper::new();
         if self.has_dotless_i() { cases.fold_turkic_string(word) } else { cases.fold_string(word) }

@@ -1,14 +1,17 @@
 //! The characters of a text in normal form, each with its class and its place in the text.
 
+use crate::analyser::Symbols;
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use icu_properties::props::{
-    DefaultIgnorableCodePoint, GeneralCategory, GeneralCategoryGroup, Script,
+    Alphabetic, DefaultIgnorableCodePoint, ExtendedPictographic, GeneralCategory,
+    GeneralCategoryGroup, Script,
 };
 use icu_properties::{CodePointMapData, CodePointSetData};
 use std::ops::Range;
 
 pub(crate) const NFKC: ComposingNormalizerBorrowed<'_> = ComposingNormalizerBorrowed::new_nfkc();
-const NFKD: DecomposingNormalizerBorrowed<'_> = DecomposingNormalizerBorrowed::new_nfkd();
+pub(crate) const NFKD: DecomposingNormalizerBorrowed<'_> =
+    DecomposingNormalizerBorrowed::new_nfkd();
 
 /// Scripts without spaces between words, and Hangul, whose words carry their particles.
 const UNSPACED: [Script; 8] = [
@@ -27,8 +30,13 @@ const UNSPACED: [Script; 8] = [
 pub(crate) enum Class {
     Upper,
     Lower,
-    /// A digit, or a letter without case.
+    /// A letter without case.
     Uncased,
+    Digit,
+    /// A digit as in a footnote or a power.
+    Raised,
+    Emoji,
+    Apostrophe,
     /// A letter of a script without spaces.
     Unspaced,
     /// It belongs to the character before it.
@@ -38,47 +46,76 @@ pub(crate) enum Class {
     Gap,
 }
 
-/// Calls `visit` for each character of the text's NFKC, with the bytes that it came from.
+/// Calls `visit` for each character of the text's NFKC, with the bytes that it came from. `symbols` is None
+/// for the first version, which knows no raised digits, emoji and apostrophes.
 ///
 /// Invisible characters such as soft hyphens are left out.
-pub(crate) fn each_letter(text: &str, mut visit: impl FnMut(char, Class, Range<usize>)) {
+pub(crate) fn each_letter(
+    text: &str,
+    symbols: Option<&Symbols>,
+    mut visit: impl FnMut(char, Class, Range<usize>),
+) {
     let mut letters = text.char_indices().peekable();
     while let Some((start, first)) = letters.next() {
         let mut end = start + first.len_utf8();
         while let Some((_, more)) = letters.next_if(|(_, it)| !it.is_ascii() && is_attached(*it)) {
             end += more.len_utf8();
         }
-        if end == start + 1 {
-            visit(first, ascii_class(first), start..end);
+        let known = symbols.and_then(|symbols| own_class(first, symbols));
+        if end == start + 1 || known.is_some_and(|class| class != Class::Raised) {
+            visit(first, known.unwrap_or_else(|| ascii_class(first)), start..end);
             continue;
         }
-        for letter in NFKC.normalize(&text[start..end]).chars().filter(|it| !is_invisible(*it)) {
-            visit(letter, class(letter), start..end);
+        let normal = NFKC.normalize(&text[start..end]);
+        let is_apart = symbols.is_some()
+            && known.is_none()
+            && is_sign(first)
+            && !normal.starts_with(is_unspaced);
+        if is_apart {
+            visit(' ', Class::Gap, start..start);
+        }
+        for letter in normal.chars().filter(|it| !is_invisible(*it)) {
+            let own = symbols.and_then(|symbols| {
+                known.filter(|_| letter.is_ascii()).or_else(|| own_class(letter, symbols))
+            });
+            visit(letter, own.unwrap_or_else(|| class(letter)), start..end);
+        }
+        if is_apart {
+            visit(' ', Class::Gap, end..end);
         }
     }
 }
 
-/// Takes the accents and strokes off Latin and Greek letters in lower case.
-pub(crate) fn without_accents(word: &str) -> String {
-    let mut loses_marks = false;
-    let bare = NFKD.normalize_iter(word.chars()).filter(|letter| {
-        if is_mark(*letter) {
-            return !loses_marks;
+/// The class of a character that has a rule of its own.
+#[inline]
+fn own_class(letter: char, symbols: &Symbols) -> Option<Class> {
+    Some(match letter {
+        _ if letter.is_ascii_alphanumeric() => return None,
+        _ if symbols.iter().any(|sign| sign == letter) => Class::Uncased,
+        '\'' | '`' | '´' | 'ʹ' | 'ʻ' | 'ʼ' | '‘' | '’' | '‛' | '′' => Class::Apostrophe,
+        '²' | '³' | '¹' | '⁰' | '⁴'..='⁹' => Class::Raised,
+        '™' | '℠' => Class::Gap,
+        _ if letter.is_ascii() => return None,
+        _ if is_flag(letter) => Class::Emoji,
+        // Those before are arrows, and signs such as ©.
+        '\u{2300}'.. if CodePointSetData::new::<ExtendedPictographic>().contains(letter) => {
+            Class::Emoji
         }
-        loses_marks = [Script::Latin, Script::Greek].contains(&script(*letter));
-        true
-    });
-    // Unicode does not take these apart.
-    let unstruck = bare.map(|letter| match letter {
-        'đ' => 'd',
-        'ħ' => 'h',
-        'ı' => 'i',
-        'ł' => 'l',
-        'ø' => 'o',
-        'ŧ' => 't',
-        other => other,
-    });
-    NFKC.normalize_iter(unstruck).collect()
+        _ => return None,
+    })
+}
+
+/// Whether it is one half of a flag.
+pub(crate) fn is_flag(letter: char) -> bool {
+    ('\u{1f1e6}'..='\u{1f1ff}').contains(&letter)
+}
+
+/// Whether it is a symbol or a fraction, of which NFKC may make letters. The digits of `H₂O` are neither.
+fn is_sign(letter: char) -> bool {
+    let category = category(letter);
+    (GeneralCategoryGroup::Symbol.contains(category) || category == GeneralCategory::OtherNumber)
+        && !CodePointSetData::new::<Alphabetic>().contains(letter)
+        && !('₀'..='₉').contains(&letter)
 }
 
 /// Whether it is a letter of a script without spaces.
@@ -90,7 +127,7 @@ fn ascii_class(letter: char) -> Class {
     match letter {
         'a'..='z' => Class::Lower,
         'A'..='Z' => Class::Upper,
-        '0'..='9' => Class::Uncased,
+        '0'..='9' => Class::Digit,
         '_' => Class::Underscore,
         _ => Class::Gap,
     }
@@ -112,6 +149,8 @@ fn class(letter: char) -> Class {
         Class::Lower
     } else if is_unspaced() {
         Class::Unspaced
+    } else if category == GeneralCategory::DecimalNumber {
+        Class::Digit
     } else {
         Class::Uncased
     }
@@ -128,14 +167,14 @@ fn is_invisible(letter: char) -> bool {
     letter != '\u{200b}' && CodePointSetData::new::<DefaultIgnorableCodePoint>().contains(letter)
 }
 
-fn is_mark(letter: char) -> bool {
+pub(crate) fn is_mark(letter: char) -> bool {
     GeneralCategoryGroup::Mark.contains(category(letter))
 }
 
-fn category(letter: char) -> GeneralCategory {
+pub(crate) fn category(letter: char) -> GeneralCategory {
     CodePointMapData::<GeneralCategory>::new().get(letter)
 }
 
-fn script(letter: char) -> Script {
+pub(crate) fn script(letter: char) -> Script {
     CodePointMapData::<Script>::new().get(letter)
 }

@@ -4,7 +4,7 @@
 //!
 //! # Invariants
 //! * Any text can be analysed, in time that is linear in its length.
-//! * The words of a text depend only on the [`Analyser`] and on [`ANALYSIS_VERSION`].
+//! * The words of a text depend only on the [`Analyser`].
 //! * A word's range covers whole characters of the text as it was given.
 //!
 //! # Example
@@ -18,15 +18,23 @@
 //! ```
 
 mod analyser;
+mod cutter;
 mod endings;
+mod folding;
 mod language;
 mod letters;
+mod lexicon;
 mod near;
 mod pattern;
+mod phrase;
 mod query;
+mod snippet;
 
-pub use analyser::{ANALYSIS_VERSION, Accents, Analyser, Split, Word};
+pub use analyser::{Accents, Analyser, Spelling, Split, Symbols, Word};
 pub use language::{Language, UnknownLanguage};
+pub use lexicon::Lexicon;
 pub use near::{Near, Verdict};
 pub use pattern::{Forms, Pattern};
-pub use query::{Phrase, Query, QueryError, QueryWord, Reading};
+pub use phrase::{Match, Phrase, Places, PlacesOf, column_key, end_key, is_marker};
+pub use query::{Condition, Query, QueryError, QueryWord, Reading, Rules, joined};
+pub use snippet::snippet;

@@ -2,7 +2,8 @@
 //!
 //! An edit adds, drops or replaces a character, or swaps two neighbours. Plainly, a table holds the
 //! edits between all starts of both words. Here a column of it is one set of bits for each number of
-//! edits, so that a character takes a few instructions.
+//! edits, so that a character takes a few instructions. No edit touches a digit, so a number is never taken
+//! for another.
 
 /// The most edits.
 const EDITS_MAX: usize = 2;
@@ -11,6 +12,8 @@ const EDITS_MAX: usize = 2;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Near {
     letters: Vec<char>,
+    /// Bit `n` says that the `n`th letter, counted from 1, is no digit.
+    editable: u128,
     edits: usize,
     /// Whether anything may follow.
     is_prefix: bool,
@@ -46,13 +49,18 @@ impl Near {
     pub(crate) fn new(word: &str, edits: usize, is_prefix: bool) -> Option<Self> {
         assert!(edits <= EDITS_MAX, "{edits} edits");
         let letters = Vec::from_iter(word.chars());
-        (1..120).contains(&letters.len()).then_some(Self { letters, edits, is_prefix })
+        let editable = letters
+            .iter()
+            .rev()
+            .fold(0, |bits, own| (bits | u128::from(!own.is_ascii_digit())) << 1);
+        (1..120).contains(&letters.len()).then_some(Self { letters, editable, edits, is_prefix })
     }
 
     /// Whether a word is near enough. If not, it says which words a sorted list may skip.
     pub fn judge(&self, word: &str) -> Verdict {
         let whole = 1 << self.letters.len();
-        let reached = std::array::from_fn(|edits| ((2 << edits) - 1) & (2 * whole - 1));
+        let dropped = |bits: u128, _| bits | bits << 1 & self.editable;
+        let reached = std::array::from_fn(|edits| (0..edits).fold(1, dropped));
         let mut column = Column { reached, swapping: [0; _] };
         for (shared, letter) in word.char_indices() {
             let reached = column.reached[self.edits];
@@ -61,9 +69,10 @@ impl Near {
             }
             column = self.step(&column, letter);
             if column.reached[self.edits] == 0 {
-                // All edits are spent, so only a letter that is due can follow.
+                // Only a letter that is due can follow, unless edits were left that no digit could use.
                 let due = self.letters.iter().enumerate().filter(|(at, _)| reached >> at & 1 != 0);
-                let next = due.map(|(_, due)| *due).filter(|due| *due > letter).min();
+                let due = due.map(|(_, due)| *due).chain(letter.is_ascii_digit().then_some(':'));
+                let next = due.filter(|due| *due > letter).min();
                 return Verdict::Astray { shared, next };
             }
         }
@@ -74,14 +83,18 @@ impl Near {
     fn step(&self, last: &Column, letter: char) -> Column {
         let same = |bits: u128, own: &char| (bits | u128::from(*own == letter)) << 1;
         let same = self.letters.iter().rev().fold(0, same);
-        let all = (2 << self.letters.len()) - 1;
+        let (all, free) =
+            ((2 << self.letters.len()) - 1, if letter.is_ascii_digit() { 0 } else { u128::MAX });
         let mut next = Column { reached: [last.reached[0] << 1 & same; _], swapping: [0; _] };
         for edits in 1..=self.edits {
             let (fewer, kept) = (last.reached[edits - 1], last.reached[edits] << 1 & same);
-            let (added_or_replaced, dropped) = (fewer | fewer << 1, next.reached[edits - 1] << 1);
+            let (added_or_replaced, dropped) = (
+                (fewer | fewer << 1 & self.editable) & free,
+                next.reached[edits - 1] << 1 & self.editable,
+            );
             let swapped = last.swapping[edits] & same << 1;
             next.reached[edits] = (kept | added_or_replaced | dropped | swapped) & all;
-            next.swapping[edits] = fewer << 2 & same;
+            next.swapping[edits] = (fewer << 1 & self.editable) << 1 & same & free;
         }
         next
     }

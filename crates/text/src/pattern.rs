@@ -1,10 +1,12 @@
-//! A word of a query that stands for several: a prefix, or a word that may have typos.
+//! A word of a query that stands for several: a prefix, a word that may have typos, or one with
+//! other spellings or synonyms.
 
-use crate::analyser::{Analyser, Word};
+use crate::analyser::{Analyser, Spelling};
 use crate::endings::endings;
 use crate::language::Language;
 use crate::letters::is_unspaced;
 use crate::near::{Near, Verdict};
+use crate::phrase::Phrase;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
@@ -14,25 +16,35 @@ const LETTERS_MIN: [usize; 2] = [5, 9];
 /// An edit farther from the end of a word changes its stem, but not where that is cut.
 const ENDING_LETTERS: usize = 10;
 
+/// One among the first letters does, because stemmers count their syllables from there.
+const START_LETTERS: usize = 6;
+
 /// The letters that may be missing in an ending, beside those of the word itself.
 const ALPHABETS: [(char, char); 4] = [('a', 'z'), ('α', 'ω'), ('а', 'я'), ('ء', 'ي')];
 
 /// No ending has it, so a stemmer changes only the spelling of what stands before it.
 const NO_ENDING: &str = "qq";
 
-/// A prefix, a word that may have typos, or both. It depends on no rows.
+/// A word that stands for several. It depends on no rows.
 #[derive(Clone, Debug)]
 pub struct Pattern {
     analyser: Analyser,
-    /// As it was typed, in lower case.
-    typed: String,
-    /// What the analyser makes of that.
-    pub(crate) word: String,
+    /// As it was typed, and then its other spellings.
+    spellings: Vec<Spelling>,
     pub(crate) edits: usize,
     is_prefix: bool,
+    /// Its synonyms, and what it makes with a neighbour if the space between them is a typo.
+    others: BTreeSet<Phrase>,
     pub(crate) is_in_phrase: bool,
     /// They take hundreds of stems, so only a search works them out.
     forms: OnceLock<Forms>,
+}
+
+/// How far a word of an index may be from that of a query.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Leeway {
+    pub(crate) is_prefix: bool,
+    pub(crate) has_typos: bool,
 }
 
 /// The words of an index that a pattern stands for. A word may be among several of them.
@@ -44,29 +56,51 @@ pub struct Forms {
     pub starts: BTreeSet<String>,
     /// All that are near one of these.
     pub near: BTreeSet<Near>,
+    /// These too. They mostly stand where another form does, so their counts do not add up.
+    pub spellings: BTreeSet<String>,
+    /// And these words in their order.
+    pub phrases: BTreeSet<Phrase>,
 }
 
 impl Pattern {
     /// None if the word stands only for itself. Scripts without spaces are found by any part anyway.
     pub(crate) fn of(
-        analyser: Analyser,
-        word: &Word<'_>,
-        [is_prefix, has_typos]: [bool; 2],
+        analyser: &Analyser,
+        spellings: &[Spelling],
+        leeway: Leeway,
+        others: &BTreeSet<Phrase>,
     ) -> Option<Self> {
-        if !(is_prefix || has_typos) || word.text.starts_with(is_unspaced) {
-            return None;
-        }
-        let typed = if analyser.language == Language::default() { word.text } else { word.folded };
-        let edits = if has_typos { edits_of(typed) } else { 0 };
-        (is_prefix || edits > 0).then(|| Self {
-            analyser,
-            typed: typed.to_owned(),
-            word: word.text.to_owned(),
+        let is_spaced = !spellings[0].text.starts_with(is_unspaced);
+        let edits = if leeway.has_typos && is_spaced {
+            edits_of(typed(analyser, &spellings[0]))
+        } else {
+            0
+        };
+        let is_prefix = leeway.is_prefix && is_spaced;
+        (is_prefix || edits > 0 || spellings.len() > 1 || !others.is_empty()).then(|| Self {
+            analyser: *analyser,
+            spellings: spellings.to_vec(),
             edits,
             is_prefix,
+            others: others.clone(),
             is_in_phrase: false,
             forms: OnceLock::new(),
         })
+    }
+
+    /// What the analyser makes of the typed word.
+    pub(crate) fn word(&self) -> &str {
+        &self.spellings[0].text
+    }
+
+    /// Whether it stands for more than the spellings of the typed word.
+    pub(crate) fn is_loose(&self) -> bool {
+        self.is_prefix || self.edits > 0 || !self.others.is_empty()
+    }
+
+    /// Whether its words are found by a walk through a dictionary.
+    pub fn is_open(&self) -> bool {
+        self.is_prefix || self.edits > 0
     }
 
     /// Whether a phrase asks where its words stand.
@@ -78,12 +112,28 @@ impl Pattern {
     pub fn forms(&self) -> &Forms {
         self.forms.get_or_init(|| {
             let mut forms = Forms::default();
-            if self.is_prefix {
-                self.add_prefix(&mut forms);
+            for (at, spelling) in self.spellings.iter().enumerate() {
+                let typed = typed(&self.analyser, spelling);
+                let edits = self.edits.min(edits_of(typed));
+                if self.is_prefix {
+                    self.add_prefix(typed, edits, &mut forms);
+                }
+                match edits.min(edits_of(&spelling.text)) {
+                    0 if at > 0 => _ = forms.spellings.insert(spelling.text.clone()),
+                    edits => forms.add(spelling.text.clone(), edits),
+                }
+                if edits > 0 && self.analyser.language != Language::default() {
+                    self.add_respelled(spelling, edits, &mut forms);
+                }
             }
-            forms.add(self.word.clone(), self.edits.min(edits_of(&self.word)));
-            if self.edits > 0 && self.analyser.language != Language::default() {
-                self.add_respelled(&mut forms);
+            if self.edits > 0 && !self.analyser.is_first() {
+                self.add_parted(&mut forms);
+            }
+            for other in &self.others {
+                match &other.words[..] {
+                    [(word, _)] => forms.add(word.clone(), 0),
+                    _ => _ = forms.phrases.insert(other.clone()),
+                }
             }
             forms
         })
@@ -92,17 +142,32 @@ impl Pattern {
     /// Its name among the words of a query. No word has these signs.
     pub(crate) fn key(&self) -> String {
         let star = if self.is_prefix { "*" } else { "" };
-        match self.edits {
-            0 => format!("{}{star}", self.typed),
-            edits => format!("{}{star}~{edits}", self.typed),
+        let edits = if self.edits > 0 { format!("~{}", self.edits) } else { String::new() };
+        let own = self.spellings.iter().map(|spelling| match self.is_open() {
+            true => format!("{}{star}{edits}", typed(&self.analyser, spelling)),
+            false => spelling.text.clone(),
+        });
+        let others = self.others.iter().map(|other| format!("\"{other}\""));
+        Vec::from_iter(own.chain(others)).join("|")
+    }
+
+    /// A missing space is one edit.
+    fn add_parted(&self, forms: &mut Forms) {
+        let word = &self.spellings[0].folded;
+        for (at, _) in word.char_indices().skip(2).take(word.chars().count().saturating_sub(3)) {
+            let (first, second) = word.split_at(at);
+            if !first.ends_with(char::is_numeric) || !second.starts_with(char::is_numeric) {
+                let words = [first, second].map(|part| self.analyser.normal(part).into_owned());
+                forms.phrases.insert(Phrase::new(words.into_iter().zip(0..).collect()));
+            }
         }
     }
 
-    fn add_prefix(&self, forms: &mut Forms) {
-        let Self { analyser, typed, .. } = self;
+    fn add_prefix(&self, typed: &str, edits: usize, forms: &mut Forms) {
+        let analyser = &self.analyser;
         let start = analyser.unaccented(typed.into()).into_owned();
-        if self.edits > 0 {
-            forms.near.extend(Near::new(&start, self.edits, true));
+        if edits > 0 {
+            forms.near.extend(Near::new(&start, edits, true));
         }
         forms.starts.insert(start);
         if analyser.language == Language::default() {
@@ -121,13 +186,13 @@ impl Pattern {
     }
 
     /// A typo in an ending keeps the stemmer from cutting it off, so each mended spelling is stemmed.
-    fn add_respelled(&self, forms: &mut Forms) {
-        let start = self.analyser.unaccented(self.typed.as_str().into());
-        each_respelling(&self.typed, |spelling| {
+    fn add_respelled(&self, typed: &Spelling, edits: usize, forms: &mut Forms) {
+        let start = self.analyser.unaccented(typed.folded.as_str().into());
+        each_respelling(&typed.folded, |spelling| {
             let stem = self.analyser.normal(spelling);
             // If the edit was in the ending, another may be in the stem.
-            let is_cut = stem.len() < self.word.len() && start.starts_with(&*stem);
-            let edits = if is_cut { (self.edits - 1).min(edits_of(&stem)) } else { 0 };
+            let is_cut = stem.len() < typed.text.len() && start.starts_with(&*stem);
+            let edits = if is_cut { (edits - 1).min(edits_of(&stem)) } else { 0 };
             forms.add(stem.into_owned(), edits);
         });
     }
@@ -138,12 +203,14 @@ impl Forms {
     pub fn has(&self, word: &str) -> bool {
         let mut ends = word.char_indices().map(|(at, letter)| at + letter.len_utf8());
         self.whole.contains(word)
+            || self.spellings.contains(word)
             || ends.any(|end| self.starts.contains(&word[..end]))
             || self.near.iter().any(|near| near.judge(word) == Verdict::Match)
     }
 
     pub(crate) fn add_all(&mut self, more: &Self) {
         self.whole.extend(more.whole.iter().cloned());
+        self.spellings.extend(more.spellings.iter().cloned());
         self.starts.extend(more.starts.iter().cloned());
         self.near.extend(more.near.iter().cloned());
     }
@@ -157,21 +224,30 @@ impl Forms {
     }
 }
 
-/// Digits do not count, so a number is never taken for another.
-fn edits_of(word: &str) -> usize {
+/// A spelling as prefixes and typos take it.
+fn typed<'a>(analyser: &Analyser, spelling: &'a Spelling) -> &'a str {
+    if analyser.language == Language::default() { &spelling.text } else { &spelling.folded }
+}
+
+/// The edits that a word allows. Digits do not count.
+pub(crate) fn edits_of(word: &str) -> usize {
     let letters = word.chars().filter(|letter| letter.is_alphabetic()).count();
     LETTERS_MIN.iter().filter(|least| letters >= **least).count()
 }
 
-/// Calls `visit` for the spellings that differ by one edit near the end.
+/// Calls `visit` for the spellings that differ by one edit near the start or the end.
 fn each_respelling(word: &str, mut visit: impl FnMut(&str)) {
     let is_used = |(first, last): &(char, char)| word.contains(|it| (*first..=*last).contains(&it));
     let alphabets = ALPHABETS.into_iter().filter(is_used).flat_map(|(first, last)| first..=last);
     let alphabet = BTreeSet::from_iter(alphabets.chain(word.chars()));
     let (letters, mut spelling) = (Vec::from_iter(word.chars()), String::new());
-    for at in letters.len().saturating_sub(ENDING_LETTERS)..=letters.len() {
+    for at in
+        (0..=letters.len()).filter(|at| *at < START_LETTERS || at + ENDING_LETTERS >= letters.len())
+    {
         let mut replace = |count: usize, new: &[char]| {
-            if let Some(rest) = letters.get(at + count..) {
+            if let Some(rest) = letters.get(at + count..)
+                && !letters[at..at + count].iter().chain(new).any(char::is_ascii_digit)
+            {
                 spelling.clear();
                 spelling.extend(letters[..at].iter().chain(new).chain(rest));
                 visit(&spelling);

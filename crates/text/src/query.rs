@@ -1,56 +1,91 @@
-//! The text of a query as words and phrases, and the places of its words in another text.
+//! The text of a query as the words of a score, and as conditions on rows.
 
-use crate::analyser::{Analyser, Word};
+mod clauses;
+mod highlights;
+mod syntax;
+
+use crate::analyser::Analyser;
+use crate::lexicon::Lexicon;
 use crate::pattern::{Forms, Pattern};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use crate::phrase::{Phrase, column_key, end_key};
+use clauses::{Builder, How};
+pub use highlights::joined;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::ops::Range;
 use std::sync::OnceLock;
+use syntax::{Body, Item, Sign};
 use vicinal_types::limits::{
     PHRASE_SLOP_MAX, QUERY_TEXT_BYTES_MAX, QUERY_TYPO_WORDS_MAX, QUERY_WORDS_MAX,
 };
 
-/// Word processors and phones replace the plain one.
-const QUOTES: [char; 7] = ['"', '“', '”', '„', '«', '»', '＂'];
-
-/// What a text asks for.
+/// What a text asks for. A row needs some of its units, and must meet all its conditions.
 #[derive(Clone)]
 pub struct Query {
     analyser: Analyser,
+    has_positions: bool,
     words: BTreeMap<String, QueryWord>,
+    /// The different words as a person counts them, without stop words.
+    units: BTreeSet<Condition>,
     required: BTreeSet<Phrase>,
     excluded: BTreeSet<Phrase>,
+    /// The other conditions, which have `OR` or brackets.
+    compound: BTreeSet<Condition>,
     /// Those of its words and of its phrases' words that stand for several.
     patterns: BTreeMap<String, Pattern>,
-    /// The forms of all patterns that count in a score.
+    /// For a pattern: the key of the typed word alone, and the share of its weight that the pattern keeps.
+    typed: BTreeMap<String, (String, f64)>,
+    /// The words and phrases that highlights show.
+    marks: BTreeSet<Condition>,
+    /// The forms of the patterns among those words.
     highlighted: OnceLock<Forms>,
+}
+
+/// What a query must know of its index.
+#[derive(Clone, Copy)]
+pub struct Rules<'a> {
+    /// Its analyser.
+    pub analyser: Analyser,
+    /// Its stop words and synonyms.
+    pub lexicon: Option<&'a Lexicon>,
+    /// The names of its columns.
+    pub columns: &'a [&'a str],
+    /// Without positions, a phrase only needs all its words.
+    pub has_positions: bool,
 }
 
 /// How the text of a query is read. By default, each word stands for itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// Whether it may have `"a phrase"`, `+must`, `-not` and `prefix*`.
+    /// Whether it may have `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, operators and brackets.
     pub has_syntax: bool,
     /// Whether words may have typos. Those in phrases, in quotes or after a minus never do.
     pub has_typos: bool,
     /// Whether a word at its very end is a prefix, unless it has a minus.
     pub ends_in_prefix: bool,
+    /// Whether brackets need all their words, and not one.
+    pub needs_all: bool,
 }
 
 /// How a word stands in a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueryWord {
-    /// How often. It counts so often in a score.
+    /// How often. It counts so often in a score. 0 for a typed word that stands only within its pattern.
     pub count: u32,
     /// Whether it is [extra](crate::Word::is_extra) each time.
     pub is_extra: bool,
 }
 
-/// Words that must stand in their order.
+/// What a row has or has not.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Phrase {
-    words: Vec<(String, u32)>,
-    slop: u32,
+pub enum Condition {
+    /// The word or the pattern with this key.
+    Word(String),
+    /// A phrase.
+    Phrase(Phrase),
+    /// At least one of these.
+    Any(Vec<Condition>),
+    /// All of the first, of which there is at least one, and none of the second.
+    All(Vec<Condition>, Vec<Condition>),
 }
 
 /// A query that is past a limit. No character makes an error.
@@ -74,55 +109,145 @@ pub enum QueryError {
     Slop(u32),
 }
 
+impl From<Analyser> for Rules<'_> {
+    fn from(analyser: Analyser) -> Self {
+        Self { analyser, lexicon: None, columns: &[], has_positions: true }
+    }
+}
+
 impl Query {
     /// Reads a text in which no character has a meaning of its own.
     ///
     /// # Errors
     /// If it is past a limit.
-    pub fn plain(analyser: Analyser, text: &str) -> Result<Self, QueryError> {
-        Self::read(analyser, text, Reading::default())
+    pub fn plain<'a>(rules: impl Into<Rules<'a>>, text: &str) -> Result<Self, QueryError> {
+        Self::read(rules, text, Reading::default())
     }
 
     /// Reads a text as one required phrase, within which `slop` other words may stand in all.
     ///
     /// # Errors
     /// If it is past a limit.
-    pub fn phrase(analyser: Analyser, text: &str, slop: u32) -> Result<Self, QueryError> {
-        if slop > PHRASE_SLOP_MAX {
-            return Err(QueryError::Slop(slop));
-        }
-        let mut query = Self::empty(analyser, text)?;
-        query.add_phrase((text, slop), Reading::default(), Sign::Plus);
-        query.checked()
+    pub fn phrase<'a>(
+        rules: impl Into<Rules<'a>>,
+        text: &str,
+        slop: u32,
+    ) -> Result<Self, QueryError> {
+        let item = Item { sign: Sign::Plus, column: None, body: Body::Quoted(0..text.len(), slop) };
+        Self::of(&rules.into(), text, Reading::default(), || vec![item])
     }
 
-    /// Reads a text with `"a phrase"`, `+must`, `-not` and `prefix*`. A phrase is required, unless it
-    /// has a minus. Stray signs count as spaces.
+    /// Reads a text with [syntax](Reading::has_syntax). A phrase is required, unless it has a minus.
+    /// Stray signs count as spaces.
     ///
     /// # Errors
     /// If it is past a limit.
-    pub fn with_syntax(analyser: Analyser, text: &str) -> Result<Self, QueryError> {
-        Self::read(analyser, text, Reading { has_syntax: true, ..Reading::default() })
+    pub fn with_syntax<'a>(rules: impl Into<Rules<'a>>, text: &str) -> Result<Self, QueryError> {
+        Self::read(rules, text, Reading { has_syntax: true, ..Reading::default() })
     }
 
     /// Reads a text in any way.
     ///
     /// # Errors
     /// If it is past a limit.
-    pub fn read(analyser: Analyser, text: &str, reading: Reading) -> Result<Self, QueryError> {
-        let mut query = Self::empty(analyser, text)?;
-        if reading.has_syntax {
-            query.add_items(text, reading);
-        } else {
-            query.add_words(text, reading);
+    pub fn read<'a>(
+        rules: impl Into<Rules<'a>>,
+        text: &str,
+        reading: Reading,
+    ) -> Result<Self, QueryError> {
+        let rules = &rules.into();
+        Self::of(rules, text, reading, || match reading.has_syntax {
+            true => syntax::parse(text, rules.columns, !rules.analyser.is_first()),
+            false => {
+                vec![Item { sign: Sign::None, column: None, body: Body::Words(0..text.len()) }]
+            }
+        })
+    }
+
+    fn of(
+        rules: &Rules<'_>,
+        text: &str,
+        reading: Reading,
+        items: impl FnOnce() -> Vec<Item>,
+    ) -> Result<Self, QueryError> {
+        if text.len() > QUERY_TEXT_BYTES_MAX {
+            return Err(QueryError::Bytes(text.len()));
         }
-        query.checked()
+        let mut builder = Builder::new(rules, text);
+        let clause = builder.clause(&items(), How { reading, is_scored: true, column: None })?;
+        let Builder { words, patterns, typed, mut marks, .. } = builder;
+        let (units, required, excluded) = clause.settled(&mut marks);
+        let (mut phrases, mut compound) = ([BTreeSet::new(), BTreeSet::new()], BTreeSet::new());
+        let mut others = [Vec::new(), Vec::new()];
+        for (side, conditions) in [required, excluded].into_iter().enumerate() {
+            for condition in conditions {
+                match condition {
+                    Condition::Phrase(phrase) => _ = phrases[side].insert(phrase),
+                    Condition::Word(_) | Condition::Any(_) | Condition::All(..) => {
+                        others[side].push(condition)
+                    }
+                }
+            }
+        }
+        let ([required, excluded], [all, none]) = (phrases, others);
+        compound.extend(all);
+        if !none.is_empty() {
+            compound.insert(Condition::All(vec![Condition::Any(units.clone())], none));
+        }
+        let (analyser, has_positions, units) =
+            (rules.analyser, rules.has_positions, units.into_iter().collect());
+        let highlighted = OnceLock::new();
+        Self {
+            analyser,
+            has_positions,
+            words,
+            units,
+            required,
+            excluded,
+            compound,
+            patterns,
+            typed,
+            marks,
+            highlighted,
+        }
+        .checked()
     }
 
     /// The different words that count in a score, in the order of their bytes. A pattern stands here
     /// by its key, such as `dog*` or `runing~1`.
     pub fn words(&self) -> impl ExactSizeIterator<Item = (&str, QueryWord)> {
         self.words.iter().map(|(text, word)| (text.as_str(), *word))
+    }
+
+    /// How much each of those counts, given the rows that have each. A pattern leaves a part of its
+    /// weight to the typed word, if some row has that.
+    pub fn weights(&self, word_rows: &[u64]) -> Vec<f64> {
+        let mut weights = Vec::from_iter(self.words.values().map(|word| f64::from(word.count)));
+        let keys = Vec::from_iter(self.words.keys().filter(|_| !self.typed.is_empty()));
+        for (key, (typed, share)) in &self.typed {
+            let [own, typed] = [key, typed].map(|key| keys.partition_point(|other| *other < key));
+            if word_rows[typed] > 0 {
+                weights[typed] += (1.0 - share) * weights[own];
+                weights[own] *= share;
+            }
+        }
+        weights
+    }
+
+    /// Its different words as a person counts them. A name with its parts is one, and so are words with `OR`
+    /// between them. Stop words are none, unless it has nothing else.
+    pub fn units(&self) -> impl ExactSizeIterator<Item = &Condition> + Clone {
+        self.units.iter()
+    }
+
+    /// Whether a row has a unit as soon as it has one of the [words](Self::words).
+    pub fn is_met_by_any_word(&self) -> bool {
+        let units = || {
+            self.units
+                .iter()
+                .filter_map(|unit| if let Condition::Word(key) = unit { Some(key) } else { None })
+        };
+        units().eq(self.words.iter().filter(|(_, word)| word.count > 0).map(|(key, _)| key))
     }
 
     /// The phrases that a row must have. Their words are among [`words`](Self::words).
@@ -135,136 +260,60 @@ impl Query {
         self.excluded.iter()
     }
 
+    /// What else a row must meet.
+    pub fn compound(&self) -> impl Iterator<Item = &Condition> {
+        self.compound.iter()
+    }
+
     /// The words that stand for several, by their ascending keys. Some may be only in excluded phrases.
     pub fn patterns(&self) -> impl ExactSizeIterator<Item = (&str, &Pattern)> {
         self.patterns.iter().map(|(key, pattern)| (key.as_str(), pattern))
     }
 
-    /// The bytes of a text that count in its score. They ascend, and neither overlap nor touch.
-    pub fn highlights(&self, text: &str) -> Vec<Range<usize>> {
-        let mut found: Vec<Range<usize>> = Vec::new();
-        let forms = self.highlighted.get_or_init(|| {
-            let mut all = Forms::default();
-            let counted = self.patterns().filter(|(key, _)| self.words.contains_key(*key));
-            counted.for_each(|(_, pattern)| all.add_all(pattern.forms()));
-            all
-        });
-        // Edits are slow to count, and a long text repeats its words.
-        let mut judged = HashMap::new();
-        let mut is_form = |word: &str| {
-            judged.get(word).copied().unwrap_or_else(|| {
-                *judged.entry(word.to_owned()).or_insert_with(|| forms.has(word))
-            })
-        };
-        self.analyser.each_word(text, &mut |word| {
-            if self.words.contains_key(word.text) || !self.patterns.is_empty() && is_form(word.text)
-            {
-                let mut bytes = word.bytes;
-                while let Some(last) = found.pop_if(|last| last.end >= bytes.start) {
-                    bytes = bytes.start.min(last.start)..bytes.end.max(last.end);
-                }
-                found.push(bytes);
-            }
-        });
-        found
-    }
-
-    fn empty(analyser: Analyser, text: &str) -> Result<Self, QueryError> {
-        if text.len() > QUERY_TEXT_BYTES_MAX {
-            return Err(QueryError::Bytes(text.len()));
+    /// The keys of all lists that it reads, with those of markers. A pattern has only its own.
+    pub fn keys(&self) -> BTreeSet<String> {
+        let mut keys = BTreeSet::from_iter(self.words.keys().cloned());
+        for phrase in self.phrases() {
+            keys.extend(phrase.keys().flat_map(|key| [key.to_owned(), end_key(key)]));
+            keys.extend(phrase.column.iter().flat_map(|at| [*at, at + 1].map(column_key)));
         }
-        let (words, required, excluded, patterns, highlighted) = Default::default();
-        Ok(Self { analyser, words, required, excluded, patterns, highlighted })
+        keys
     }
 
-    fn add_items(&mut self, text: &str, reading: Reading) {
-        let (mut rest, mut may_have_sign) = (text.trim_start(), true);
-        while !rest.is_empty() {
-            let is_item = |it: char| it.is_alphanumeric() || it == '_' || QUOTES.contains(&it);
-            let signed =
-                rest.strip_prefix(['+', '-']).filter(|it| may_have_sign && it.starts_with(is_item));
-            let item = signed.unwrap_or(rest);
-            let quoted = item.strip_prefix(QUOTES).and_then(|within| within.split_once(QUOTES));
-            let (words, after) = quoted.unwrap_or_else(|| split_bare(item));
-            let strict = Reading { has_syntax: true, ..Reading::default() };
-            let ends_in_prefix = reading.ends_in_prefix && after.is_empty();
-            if signed.is_some() && rest.starts_with('-') {
-                self.add_phrase((words, 0), strict, Sign::Minus);
-            } else if quoted.is_some() {
-                self.add_phrase((words, 0), strict, Sign::Plus);
-            } else if signed.is_some() {
-                self.add_phrase((words, 0), Reading { ends_in_prefix, ..reading }, Sign::Plus);
-            } else {
-                self.add_words(words, Reading { ends_in_prefix, ..reading });
-            }
-            (may_have_sign, rest) = (after.starts_with(char::is_whitespace), after.trim_start());
-        }
-    }
-
-    fn add_words(&mut self, text: &str, reading: Reading) {
-        self.analyser.each_word(text, &mut |word| {
-            let key = self.key_of(text, &word, reading);
-            self.count(key, &word);
-        });
-    }
-
-    fn add_phrase(&mut self, (text, slop): (&str, u32), mut reading: Reading, sign: Sign) {
-        let mut words = Vec::new();
-        if reading.has_typos {
-            let mut count = 0;
-            self.analyser.each_word(text, &mut |word| count += usize::from(!word.is_extra));
-            reading.has_typos = count == 1;
-        }
-        self.analyser.each_word(text, &mut |word| {
-            if sign == Sign::Plus || !word.is_extra {
-                let key = self.key_of(text, &word, reading);
-                words.extend((!word.is_extra).then(|| (key.clone(), word.position)));
-                if sign == Sign::Plus {
-                    self.count(key, &word);
-                }
-            }
-        });
-        for (key, _) in words.iter().filter(|_| words.len() > 1) {
-            if let Some(pattern) = self.patterns.get_mut(key) {
-                pattern.is_in_phrase = true;
+    fn phrases(&self) -> Vec<&Phrase> {
+        let mut phrases = Vec::from_iter(self.required.iter().chain(&self.excluded));
+        let mut waiting = Vec::from_iter(self.units.iter().chain(&self.compound));
+        while let Some(condition) = waiting.pop() {
+            match condition {
+                Condition::Word(_) => {}
+                Condition::Phrase(phrase) => phrases.push(phrase),
+                Condition::Any(any) => waiting.extend(any),
+                Condition::All(all, none) => waiting.extend(all.iter().chain(none)),
             }
         }
-        let phrases = if sign == Sign::Plus { &mut self.required } else { &mut self.excluded };
-        phrases.extend((!words.is_empty()).then_some(Phrase { words, slop }));
-    }
-
-    /// The name of one of a text's words. If that is a pattern, it is noted.
-    fn key_of(&mut self, text: &str, word: &Word<'_>, reading: Reading) -> String {
-        let after = &text[word.bytes.end..];
-        // The star of `2*3` is a stray one.
-        let has_star =
-            after.strip_prefix('*').is_some_and(|it| !it.starts_with(char::is_alphanumeric));
-        let is_prefix =
-            reading.has_syntax && has_star || reading.ends_in_prefix && after.is_empty();
-        let Some(pattern) = Pattern::of(self.analyser, word, [is_prefix, reading.has_typos]) else {
-            return word.text.to_owned();
-        };
-        let key = pattern.key();
-        self.patterns.entry(key.clone()).or_insert(pattern);
-        key
-    }
-
-    fn count(&mut self, key: String, word: &Word<'_>) {
-        let known = self.words.entry(key).or_insert(QueryWord { count: 0, is_extra: true });
-        known.count += 1;
-        known.is_extra &= word.is_extra;
+        phrases
     }
 
     /// A pattern counts as its word, so a star never takes a text past the limit.
     fn checked(self) -> Result<Self, QueryError> {
-        let excluded = self.excluded().flat_map(Phrase::words).map(|(word, _)| word);
-        let keys = self.words().map(|(word, _)| word).chain(excluded);
-        let words = keys.map(|key| self.patterns.get(key).map_or(key, |pattern| &pattern.word));
+        self.check().map(|()| self)
+    }
+
+    fn check(&self) -> Result<(), QueryError> {
+        let keys = self
+            .words
+            .keys()
+            .map(String::as_str)
+            .chain(self.phrases().into_iter().flat_map(Phrase::keys));
+        if keys.clone().count() <= QUERY_TYPO_WORDS_MAX {
+            return Ok(());
+        }
+        let words = keys.map(|key| self.patterns.get(key).map_or(key, Pattern::word));
         let with_typos = self.patterns.values().filter(|pattern| pattern.edits > 0).count();
-        match BTreeSet::from_iter(words).len() {
+        match BTreeSet::from_iter(words).len().max(self.patterns.len() / 4) {
             count if count > QUERY_WORDS_MAX => Err(QueryError::Words(count)),
             _ if with_typos > QUERY_TYPO_WORDS_MAX => Err(QueryError::TypoWords(with_typos)),
-            _ => Ok(self),
+            _ => Ok(()),
         }
     }
 }
@@ -272,34 +321,16 @@ impl Query {
 /// Cursors hold a hash of this, so it stays as it is. The keys of the words say all about patterns.
 impl fmt::Debug for Query {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { analyser, words, required, excluded, patterns: _, highlighted: _ } = self;
-        let mut out = out.debug_struct("Query");
-        out.field("analyser", analyser).field("words", words);
-        out.field("required", required).field("excluded", excluded).finish()
+        let (Analyser { language, split, accents, .. }, mut out) =
+            (self.analyser, out.debug_struct("Query"));
+        let analyser = format_args!(
+            "Analyser {{ language: {language:?}, split: {split:?}, accents: {accents:?} }}"
+        );
+        out.field("analyser", &analyser).field("words", &self.words);
+        out.field("required", &self.required).field("excluded", &self.excluded);
+        if !self.analyser.is_first() {
+            out.field("units", &self.units).field("compound", &self.compound);
+        }
+        out.finish()
     }
-}
-
-impl Phrase {
-    /// Its words with their positions, which ascend. There is at least one.
-    pub fn words(&self) -> impl ExactSizeIterator<Item = (&str, u32)> {
-        self.words.iter().map(|(text, position)| (text.as_str(), *position))
-    }
-
-    /// How many other words may stand between its first word and its last.
-    pub fn slop(&self) -> u32 {
-        self.slop
-    }
-}
-
-/// Whether a phrase is required or excluded.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Sign {
-    Plus,
-    Minus,
-}
-
-/// Cuts off at least one character, and what follows it up to a space or a quote.
-fn split_bare(text: &str) -> (&str, &str) {
-    let is_end = |(_, letter): &(usize, char)| letter.is_whitespace() || QUOTES.contains(letter);
-    text.split_at(text.char_indices().skip(1).find(is_end).map_or(text.len(), |(at, _)| at))
 }

@@ -191,7 +191,7 @@ pub use schema::{Column, ColumnType, Embedding, IdType, Schema, VectorForm, Vect
 pub use slots::SlotRange;
 pub use stopwatch::{Phase, Stopwatch};
 pub use tenant::TenantKey;
-pub use text_index::{TextColumn, TextIndex};
+pub use text_index::{ANALYSIS_VERSION, Synonym, TextColumn, TextIndex, WordLists};
 pub use threads::Threads;
 pub use tiering::{Compression, Eviction, Tier, Tiering, WarmUp};
 pub use vector::{ElementType, Metric, VectorType};

@@ -83,6 +83,33 @@ pub const QUERY_TYPO_WORDS_MAX: usize = 128;
 /// Other words that may stand within a phrase: a paragraph.
 pub const PHRASE_SLOP_MAX: u32 = 100;
 
+/// Levels of brackets in a query. Deeper ones count as spaces.
+pub const QUERY_BRACKETS_MAX: usize = 8;
+
+/// Signs that a text index takes for letters.
+pub const SYMBOLS_MAX: usize = 16;
+
+/// Bytes of the stop words and synonyms of a text index. They are a part of its declaration.
+pub const WORD_LISTS_BYTES_MAX: usize = 256 << 10;
+
+/// Synonyms of one word. A search joins the lists of all of them.
+pub const SYNONYMS_MAX: usize = 64;
+
+/// Facets of a search, and the keys of its order. Each reads a value of every match.
+pub const FACETS_MAX: usize = 32;
+
+/// Bounds of the ranges of one facet.
+pub const RANGE_BOUNDS_MAX: usize = 1_024;
+
+/// Bytes of a string that count in the order of a search. Each hit carries them between nodes.
+pub const ORDER_TEXT_BYTES_MAX: usize = 1_024;
+
+/// Characters of a snippet.
+pub const SNIPPET_CHARACTERS_MAX: usize = 65_536;
+
+/// Rows that a model ranks in one stage. Providers take about so many in a call.
+pub const RERANKED_ROWS_MAX: usize = 1_024;
+
 /// Text indexes of a collection, and columns of one. Each index has a file in every segment.
 pub const TEXTS_MAX: usize = 16;
 

@@ -5,8 +5,8 @@ use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
 use vicinal_admin::{profile, slow, snapshot, store, top, warm};
 use vicinal_commands::{
-    aggregate, alias, analyze, apply, count, databases, delete, describe, drop, embed, explain,
-    export, flush, get, health, list, rename, scroll, search, stats, tenants, update,
+    aggregate, alias, analyze, apply, count, databases, delete, describe, drop, embed, eval,
+    explain, export, flush, get, health, list, rename, scroll, search, stats, tenants, update,
 };
 use vicinal_import::{import, inspect};
 use vicinal_terminal::failure::Failure;
@@ -53,7 +53,10 @@ const GROUPS: [(&str, &[&str]); 8] = [
         ],
     ),
     ("Write", &["import", "inspect", "update", "embed", "delete"]),
-    ("Read", &["search", "explain", "analyze", "get", "scroll", "count", "aggregate", "export"]),
+    (
+        "Read",
+        &["search", "explain", "eval", "analyze", "get", "scroll", "count", "aggregate", "export"],
+    ),
     ("Watch", &["health", "stats", "top", "slow", "doctor", "profile"]),
     ("Operate", &["snapshot", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
@@ -93,6 +96,10 @@ enum Command {
     /// Show a search's plan, the cost of the alternatives, and optionally timings.
     #[command(after_help = explain::EXAMPLES)]
     Explain(explain::Args),
+
+    /// Compare ways to search by your own queries.
+    #[command(after_help = eval::EXAMPLES)]
+    Eval(eval::Args),
 
     /// Show the words that a text index makes of a text.
     #[command(after_help = analyze::EXAMPLES)]
@@ -293,6 +300,7 @@ impl Cli {
             Command::Export(args) => export::run(&args),
             Command::Search(args) => search::run(&args),
             Command::Explain(args) => explain::run(&args),
+            Command::Eval(args) => eval::run(&args),
             Command::Analyze(args) => analyze::run(&args),
             Command::Get(args) => get::run(&args),
             Command::Scroll(args) => scroll::run(&args),

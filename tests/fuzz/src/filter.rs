@@ -74,7 +74,10 @@ pub fn filter(data: &[u8]) {
     if let Ok(formula) = Formula::new(&written, schema, 0, &["score"]) {
         let scores = [vec![Some(f32::NAN), Some(f32::MAX), Some(-0.0), None]];
         let numbers = formula.evaluate(columns, &scores).expect("all is there");
-        assert!(numbers.len() == ROWS && numbers.iter().all(|of| of.is_finite()), "{text}");
+        assert!(
+            numbers.len() == ROWS && numbers.iter().flatten().all(|of| of.is_finite()),
+            "{text}"
+        );
     }
 }
 

@@ -67,7 +67,7 @@ fn use_all(postings: &Postings) {
             continue;
         }
         for (text, words_min) in QUERIES {
-            let reading = Reading { has_syntax: true, has_typos: true, ends_in_prefix: false };
+            let reading = Reading { has_syntax: true, has_typos: true, ..Reading::default() };
             let query = &Query::read(Analyser::default(), text, reading).expect("a short text");
             let unions =
                 query.patterns().map(|(_, of)| postings.union(of, &never).expect("few rows"));

@@ -4,7 +4,7 @@ use vicinal_text::{Accents, Analyser, Language, Query, Reading, Split};
 
 /// Characters with rules of their own, which random bytes would seldom give.
 const AWKWARD: &str =
-    "\"“+-*_ aEsßİǅﬁ½㎒Σᾳςйя数ｶﾞーㄱㅏ각ำกﷺال\u{301}\u{338}\u{345}\u{11a8}\u{ad}\u{200b}";
+    "\"“+-*_ ()'.:™1aEsßİǅﬁ½㎒Σᾳςйя数ｶﾞーㄱㅏ각ำกﷺال\u{301}\u{338}\u{345}\u{11a8}\u{ad}\u{200b}";
 
 /// Analyses a text, and reads it as a query. The first two bytes choose the analyser and the reading. A byte that
 /// is no UTF-8 stands for an awkward character.
@@ -16,8 +16,10 @@ pub fn text(data: &[u8]) {
     let languages = Vec::from_iter(Language::all());
     let analyser = Analyser {
         language: languages[usize::from(language) % languages.len()],
-        split: [Split::Words, Split::Code][usize::from(flags & 1)],
+        split: [Split::Words, Split::Code, Split::Products, Split::Words]
+            [usize::from(flags & 1 | flags >> 4 & 2)],
         accents: [Accents::Fold, Accents::Keep][usize::from(flags >> 1 & 1)],
+        ..Analyser::default()
     };
     let mut text = String::new();
     for chunk in data[..data.len().min(256)].utf8_chunks() {
@@ -33,8 +35,9 @@ pub fn text(data: &[u8]) {
         let (start, end) = (word.bytes.start, word.bytes.end);
         assert!(highlights.iter().any(|it| it.start <= start && end <= it.end), "{text:?}");
     });
-    let [has_syntax, has_typos, ends_in_prefix] = [4, 8, 16].map(|bit| flags & bit != 0);
-    let reading = Reading { has_syntax, has_typos, ends_in_prefix };
+    let [has_syntax, has_typos, ends_in_prefix, needs_all] =
+        [4, 8, 16, 64].map(|bit| flags & bit != 0);
+    let reading = Reading { has_syntax, has_typos, ends_in_prefix, needs_all };
     // A pattern stands for the word that it was made from, too.
     let loose = Query::read(analyser, &text, Reading { has_syntax: false, ..reading });
     assert_eq!(loose.expect("a short text").highlights(&text), highlights, "{text:?}");

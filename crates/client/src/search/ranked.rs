@@ -1,6 +1,6 @@
 //! The hits of a tree, with the scores of its stages and the places of its words.
 
-use super::{HitGroup, Hits};
+use super::{HitGroup, Hits, Matches, facets};
 use crate::rows::Rows;
 use crate::{proto, unfrozen};
 use std::ops::Range;
@@ -19,6 +19,10 @@ pub struct Ranked {
     pub stages: Vec<Stage>,
     /// For each row, its texts with a word of the search, if highlights were asked for.
     pub highlights: Vec<Vec<Highlight>>,
+    /// The total and the facets, if they were asked for.
+    pub matches: Option<Matches>,
+    /// Whether there are fewer than k hits because a stage has reached its depth.
+    pub ended_by_depth: bool,
 }
 
 /// What one stage made of the rows found.
@@ -51,6 +55,8 @@ pub struct Highlight {
     pub item: usize,
     /// Ranges of bytes, in order. They cover whole characters, and do not overlap.
     pub ranges: Vec<Range<usize>>,
+    /// If snippets were asked for: the part of the text that the ranges are in.
+    pub snippet: String,
 }
 
 impl Ranked {
@@ -69,16 +75,18 @@ impl From<Ranked> for Hits {
 pub(super) fn read(mut message: unfrozen::Hits) -> Result<Ranked, String> {
     let stages = std::mem::take(&mut message.stages);
     let places = std::mem::take(&mut message.highlights);
+    let (matches, ended_by_depth) =
+        (message.matches.take().map(facets::read), message.ended_by_depth);
     let Hits { rows, scores, groups } = super::hits(message)?;
     let stages = stages.into_iter().map(|of| stage(of, rows.len())).collect::<Result<_, _>>()?;
     let mut highlights = vec![Vec::new(); rows.len()];
-    for proto::Highlight { hit, column, item, starts, ends } in places {
+    for proto::Highlight { hit, column, item, starts, ends, snippet } in places {
         let own = highlights.get_mut(hit as usize).filter(|_| starts.len() == ends.len());
         let own = own.ok_or_else(|| format!("a highlight of hit {hit} does not fit the hits"))?;
         let ranges = starts.into_iter().zip(ends).map(|(start, end)| start as usize..end as usize);
-        own.push(Highlight { column, item: item as usize, ranges: ranges.collect() });
+        own.push(Highlight { column, item: item as usize, ranges: ranges.collect(), snippet });
     }
-    Ok(Ranked { rows, scores, groups, stages, highlights })
+    Ok(Ranked { rows, scores, groups, stages, highlights, matches, ended_by_depth })
 }
 
 fn stage(message: proto::StageScores, row_count: usize) -> Result<Stage, String> {

@@ -56,6 +56,13 @@ impl EmbedSpec {
         Self { message: v1::Embedding { model, from, ..Default::default() } }
     }
 
+    /// Adds a column whose value follows in a row's text.
+    #[must_use]
+    pub fn also_from(mut self, column: impl Into<String>) -> Self {
+        self.message.also_from.push(column.into());
+        self
+    }
+
     /// Demands that the model has this name at its endpoint. Default: that of the configuration.
     #[must_use]
     pub fn own_name(mut self, name: impl Into<String>) -> Self {
@@ -156,4 +163,9 @@ pub fn embedding<'a>(
 pub(crate) fn is_later_vector(column: &v1::VectorColumn) -> bool {
     column.embed.as_ref().is_some_and(|embed| !embed.model.is_empty())
         || column.index.as_ref().is_some_and(|index| index.dimensions() > 0)
+}
+
+/// Whether its model reads several columns.
+pub(crate) fn has_several_sources(column: &v1::VectorColumn) -> bool {
+    column.embed.as_ref().is_some_and(|embed| !embed.also_from.is_empty())
 }

@@ -4,7 +4,7 @@ use crate::{convert, proto};
 use vicinal_api::v1;
 use vicinal_types::ElementType;
 
-/// The declaration of a text index. Only [`k1`](Self::k1) and [`b`](Self::b) can change later.
+/// The declaration of a text index. Only `k1`, `b`, its stop words and its synonyms can change later.
 ///
 /// ```
 /// use vicinal_client::{CollectionSpec, ScalarType, TextSpec};
@@ -59,7 +59,47 @@ impl TextSpec {
         self
     }
 
-    /// Tells `é` from `e`. By default, Latin and Greek letters lose their accents.
+    /// Finds `MT-1023` and `16GB` by their parts and as a whole.
+    #[must_use]
+    pub fn split_products(mut self) -> Self {
+        self.message.split = "products".to_owned();
+        self
+    }
+
+    /// Lets these signs count as letters, such as `+#` for `C++` and `C#`.
+    #[must_use]
+    pub fn symbols(mut self, signs: impl Into<String>) -> Self {
+        self.message.symbols = Some(signs.into());
+        self
+    }
+
+    /// Sets the stop words of queries: the usual ones of a language, unless that is empty, and further ones.
+    #[must_use]
+    pub fn stop_words(mut self, language: impl Into<String>, words: &[&str]) -> Self {
+        self.message.stop_words =
+            Some(v1::StopWords { language: language.into(), words: owned(words) });
+        self
+    }
+
+    /// Adds words or phrases that find each other, and `also` some that do not find them.
+    #[must_use]
+    pub fn synonyms(mut self, words: &[&str], also: &[&str]) -> Self {
+        self.message
+            .synonyms
+            .get_or_insert_default()
+            .entries
+            .push(v1::Synonym { words: owned(words), also: owned(also) });
+        self
+    }
+
+    /// Drops the synonyms of an existing index. A declaration that names none keeps them.
+    #[must_use]
+    pub fn without_synonyms(mut self) -> Self {
+        self.message.synonyms = Some(v1::Synonyms::default());
+        self
+    }
+
+    /// Tells `é` from `e`. By default, letters lose the marks that people leave out.
     #[must_use]
     pub fn keep_accents(mut self) -> Self {
         self.message.accents = "keep".to_owned();
@@ -86,6 +126,17 @@ impl TextSpec {
         self.message.b = Some(b);
         self
     }
+}
+
+fn owned(words: &[&str]) -> Vec<String> {
+    words.iter().copied().map(str::to_owned).collect()
+}
+
+/// Whether it has a setting that an older server would ignore.
+pub(crate) fn is_later_text(index: &v1::TextIndex) -> bool {
+    !index.symbols().is_empty()
+        || index.stop_words.as_ref().is_some_and(|words| *words != v1::StopWords::default())
+        || index.synonyms.as_ref().is_some_and(|all| !all.entries.is_empty())
 }
 
 /// Takes an index of a description.

@@ -35,10 +35,14 @@ pub(super) fn multi_json(described: &DescribeCollectionResponse) -> Value {
 }
 
 pub(super) fn embed_json(embed: &Embedding) -> Value {
-    json!({
+    let mut all = json!({
         "model": embed.model, "from": embed.from, "own_name": embed.own_name,
         "query_prefix": embed.query_prefix(), "row_prefix": embed.row_prefix(),
-    })
+    });
+    if !embed.also_from.is_empty() {
+        all["also_from"] = json!(embed.also_from);
+    }
+    all
 }
 
 pub(super) fn print_models(described: &DescribeCollectionResponse) -> Result<(), Failure> {
@@ -53,7 +57,8 @@ pub(super) fn print_models(described: &DescribeCollectionResponse) -> Result<(),
     }
     let mut grid = Grid::new(&Vec::from_iter(heads.into_iter().map(|head| (head, Align::Left))));
     for (column, embed) in all {
-        let names = [column, &embed.from, &embed.model, &embed.own_name].map(String::clone);
+        let from = [std::slice::from_ref(&embed.from), &embed.also_from].concat().join(", ");
+        let names = [column, &from, &embed.model, &embed.own_name].map(String::clone);
         let prefixes = [embed.query_prefix(), embed.row_prefix()].map(|of| format!("{of:?}"));
         grid.row(names.into_iter().chain(prefixes));
     }

@@ -27,7 +27,7 @@ pub(super) fn texts_json(described: &DescribeCollectionResponse) -> Value {
     let index = |index: &TextIndex| {
         let columns =
             index.columns.iter().map(|of| json!({ "name": of.name, "weight": of.weight }));
-        json!({
+        let mut all = json!({
             "name": index.name,
             "columns": columns.collect::<Vec<_>>(),
             "language": index.language,
@@ -37,7 +37,19 @@ pub(super) fn texts_json(described: &DescribeCollectionResponse) -> Value {
             "k1": index.k1,
             "b": index.b,
             "is_default": is_default(&texts, index),
-        })
+        });
+        index.symbols.iter().for_each(|signs| all["symbols"] = json!(signs));
+        index.stop_words.iter().for_each(|of| {
+            all["stop_words"] = json!({ "language": of.language, "words": of.words })
+        });
+        if let Some(synonyms) = &index.synonyms {
+            all["synonyms"] = synonyms
+                .entries
+                .iter()
+                .map(|of| json!({ "words": of.words, "also": of.also }))
+                .collect();
+        }
+        all
     };
     texts.indexes.iter().map(index).collect()
 }
@@ -67,7 +79,28 @@ pub(super) fn print_texts(described: &DescribeCollectionResponse) -> Result<(), 
         ]);
     }
     output::line("")?;
-    grid.print()
+    grid.print()?;
+    for index in &texts.indexes {
+        let stop_words =
+            index.stop_words.iter().map(|of| match (of.language.as_str(), of.words.len()) {
+                ("", count) => format!("{count} stop words"),
+                (language, 0) => format!("{language} stop words"),
+                (language, count) => format!("{language} stop words and {count} more"),
+            });
+        let synonyms = index.synonyms.iter().map(|all| format!("{} synonyms", all.entries.len()));
+        let all = Vec::from_iter(
+            index
+                .symbols
+                .iter()
+                .map(|signs| format!("the symbols {signs}"))
+                .chain(stop_words)
+                .chain(synonyms),
+        );
+        if !all.is_empty() {
+            output::line(output::harmless(&format!("`{}` has {}", index.name, all.join(", "))))?;
+        }
+    }
+    Ok(())
 }
 
 fn is_default(texts: &TextIndexes, index: &TextIndex) -> bool {

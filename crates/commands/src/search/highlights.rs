@@ -11,7 +11,11 @@ const LEAD_LETTERS: usize = 24;
 pub(super) fn json(highlights: &[Highlight]) -> serde_json::Value {
     let one = |of: &Highlight| {
         let ranges: Vec<_> = of.ranges.iter().map(|range| [range.start, range.end]).collect();
-        json!({ "column": of.column, "item": of.item, "ranges": ranges })
+        let mut all = json!({ "column": of.column, "item": of.item, "ranges": ranges });
+        if !of.snippet.is_empty() {
+            all["snippet"] = json!(of.snippet);
+        }
+        all
     };
     highlights.iter().map(one).collect()
 }
@@ -23,7 +27,11 @@ pub(super) fn cell(
     highlights: &[Highlight],
 ) -> Option<String> {
     let own = || highlights.iter().filter(|of| of.column == column);
-    own().next()?;
+    if !own().next()?.snippet.is_empty() {
+        let snippets =
+            own().map(|of| marked(&of.snippet, &of.ranges)).collect::<Option<Vec<_>>>()?;
+        return Some(snippets.join(", "));
+    }
     let item = |(at, value): (usize, &Value<'_>)| {
         let ranges = own().find(|of| of.item == at).map_or(&[][..], |of| &of.ranges);
         marked(&value.to_string(), ranges)

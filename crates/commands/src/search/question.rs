@@ -22,7 +22,7 @@ const VECTORS: [&str; 5] = ["about", "id", "vector", "multi", "file"];
 
 const WORDS: &str = "Words and fusion";
 const EXAMPLES: &str = "Like and unlike";
-const ORDER: &str = "Formulas and diversity";
+const ORDER: &str = "Rerankers, formulas and diversity";
 
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("asked").required(true).multiple(true).args(ASKED))]
@@ -117,7 +117,11 @@ struct Words {
     #[arg(long, value_name = "N", conflicts_with = "all_words", help_heading = WORDS)]
     min_words: Option<u32>,
 
-    /// Let the text have "a phrase", +must, -not and prefix*.
+    /// Find only rows with this share of the words, from 0 to 100.
+    #[arg(long, value_name = "PERCENT", conflicts_with = "all_words", help_heading = WORDS)]
+    min_percent: Option<u32>,
+
+    /// Let the text have "a phrase", +must, -not, prefix*, column:word, OR and brackets.
     #[arg(long, help_heading = WORDS)]
     syntax: bool,
 
@@ -168,6 +172,14 @@ struct Alike {
 
 #[derive(Debug, clap::Args)]
 struct Order {
+    /// Have this reranker of the server score the first --depth rows for --text or --about. Default: 50 rows.
+    #[arg(long, value_name = "MODEL", help_heading = ORDER)]
+    rerank: Option<String>,
+
+    /// The columns that it reads. Default: those of the text index.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "rerank", help_heading = ORDER)]
+    rerank_columns: Vec<String>,
+
     /// Rank the rows found by this number, highest first. It may read `score`, columns and --param.
     /// After a fusion it may also read `text_score`, `vector_score` and `sparse_score`.
     #[arg(long, value_name = "FORMULA", allow_hyphen_values = true, group = "parameterised", help_heading = ORDER)]
@@ -223,7 +235,8 @@ impl Question {
             self.sparse_column.as_deref().unwrap_or(if has_first { "" } else { column });
         let is_fused =
             usize::from(has_first) + self.sparse.iter().len() + self.text.iter().len() > 1;
-        let is_reordered = formula.is_some() || self.order.diverse.is_some();
+        let is_reordered =
+            formula.is_some() || self.order.diverse.is_some() || self.order.rerank.is_some();
         self.check(has_first, is_fused)?;
         let sparse = self.sparse.clone().map(|sparse| (Vectors::from(sparse), sparse_column));
         let mut vectors = [vector.map(|vector| (vector, column)), sparse];
@@ -245,6 +258,7 @@ impl Question {
             sparse,
             text: message(self.words()).await?,
             fuse: self.fusion.fuse.unwrap_or_default().0,
+            rerank: self.rerank(),
             formula: formula.map(Into::into),
             diverse: self
                 .order
@@ -261,9 +275,11 @@ impl Question {
         let has_column = has_first
             || self.sparse.is_some() && self.sparse_column.is_none()
             || order.diverse.is_some() && order.diverse_column.is_none();
-        let is_cut = order.formula.is_some() || order.diverse.is_some();
+        let is_cut = order.formula.is_some() || order.diverse.is_some() || order.rerank.is_some();
         Err(Failure::new(if !self.vector_column.is_empty() && !has_column {
             "--vector-column needs a vector: --id, --vector, --file, --about or --like"
+        } else if order.rerank.is_some() && self.text.is_none() && self.about.is_none() {
+            "--rerank needs --text or --about as its question"
         } else if !is_fused
             && (fuse.is_some() || text_weight.is_some() || depth.is_some() && !is_cut)
         {
@@ -297,9 +313,20 @@ impl Question {
         })
     }
 
+    fn rerank(&self) -> Option<v1::Rerank> {
+        let (model, question) =
+            (self.order.rerank.clone()?, self.text.as_ref().or(self.about.as_ref())?.clone());
+        Some(v1::Rerank {
+            question,
+            model,
+            columns: self.order.rerank_columns.clone(),
+            scored: None,
+        })
+    }
+
     /// The stage of --text.
     fn words(&self) -> Option<Stage> {
-        let Words { all_words, min_words, syntax, typos, prefix, .. } = self.words;
+        let Words { all_words, min_words, min_percent, syntax, typos, prefix, .. } = self.words;
         let (text, index) = (Some(self.text.clone()?), self.words.text_index.clone());
         let weight = self.fusion.text_weight;
         Some(Stage {
@@ -307,6 +334,7 @@ impl Question {
             index,
             all_words,
             min_words,
+            min_percent,
             syntax,
             typos,
             prefix,

@@ -17,7 +17,7 @@ use vicinal_terminal::flags::{split_ids, vector_column};
 use vicinal_terminal::tenant::Keyed;
 
 /// Ids stay texts, so that YAML does not read `007` as a number.
-pub(super) type Stage = vicinal_forms::Stage<Value, String>;
+pub(crate) type Stage = vicinal_forms::Stage<Value, String>;
 
 /// Reads a tree, with the vectors that it names by file or id.
 pub(super) async fn read(path: &Path, stored: Stored<'_>) -> Result<v1::Query, Failure> {
@@ -32,7 +32,7 @@ pub(super) async fn read(path: &Path, stored: Stored<'_>) -> Result<v1::Query, F
 }
 
 /// The message of a tree, whose files are in `folder`.
-pub(super) async fn message(
+pub(crate) async fn message(
     tree: &Stage,
     folder: &Path,
     stored: Stored<'_>,

@@ -14,10 +14,10 @@ use vicinal_types::limits::MULTI_VECTORS_MAX;
 
 /// Where the rows are that a search names by their ids.
 #[derive(Clone, Copy)]
-pub(super) struct Stored<'a> {
-    pub(super) collection: &'a Collection,
-    pub(super) tenant: Option<&'a Keyed>,
-    pub(super) read: &'a ReadArgs,
+pub(crate) struct Stored<'a> {
+    pub(crate) collection: &'a Collection,
+    pub(crate) tenant: Option<&'a Keyed>,
+    pub(crate) read: &'a ReadArgs,
 }
 
 /// The value of `--vector`. `[[1, 2]]` is a vector as programs print it, and also a list of one.

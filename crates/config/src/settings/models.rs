@@ -9,11 +9,13 @@ use url::Url;
 use vicinal_access::Scope;
 use vicinal_types::{check_object_name, limits};
 
-/// A model behind an endpoint that speaks OpenAI's protocol for embeddings.
+const RERANK: &str = "/rerank";
+
+/// A model behind an endpoint that speaks OpenAI's protocol for embeddings, or Cohere's for reranking.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ModelConfig {
-    /// The endpoint, with or without `/embeddings`.
+    /// The endpoint, with or without `/embeddings`. That of a reranker ends in `/rerank`.
     pub url: String,
     /// The name that the model has there.
     pub model: String,
@@ -109,10 +111,18 @@ impl ModelConfig {
         if !url.username().is_empty() || url.password().is_some() {
             return Err(wrong("has a user or a password, and a key belongs into key_file"));
         }
+        if url.path().trim_end_matches('/').ends_with(RERANK) {
+            return Ok(url);
+        }
         let path = url.path().trim_end_matches('/');
         let path = format!("{}/embeddings", path.strip_suffix("/embeddings").unwrap_or(path));
         url.set_path(&path);
         Ok(url)
+    }
+
+    /// Whether it scores texts for a question, and embeds none.
+    pub fn is_reranker(&self) -> bool {
+        self.address().is_ok_and(|url| url.path().trim_end_matches('/').ends_with(RERANK))
     }
 
     fn check(&self) -> Result<(), ConfigError> {

@@ -130,6 +130,9 @@ struct TtlFields<'a> {
 /// The latest feature that a document with this declaration needs, if any. A release that has it
 /// also has the earlier ones.
 pub(crate) fn needs(spec: &CollectionSpec) -> Option<Feature> {
+    if has_text_settings(&spec.schema) {
+        return Some(vicinal_shard::document::TEXT_SETTINGS);
+    }
     if spec.indexes.values().any(|index| index.dimensions > 0) {
         return Some(vicinal_shard::document::TRUNCATED);
     }
@@ -155,6 +158,12 @@ pub(crate) fn needs(spec: &CollectionSpec) -> Option<Feature> {
         return Some(SHARDS);
     }
     spec.schema.columns().iter().any(|column| !column.vector.is_plain()).then_some(VECTOR_OPTIONS)
+}
+
+/// Whether a schema has something that came with the second analysis.
+pub(crate) fn has_text_settings(schema: &Schema) -> bool {
+    schema.texts().iter().any(TextIndex::has_later_settings)
+        || schema.embeddings().any(|(_, embed)| !embed.also_from.is_empty())
 }
 
 /// Serializes a declaration for a command, in its stored form.

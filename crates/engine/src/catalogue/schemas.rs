@@ -53,7 +53,11 @@ pub(crate) fn declared_schema(
                 if (fixed_type(declared), declared.sparse, declared.multi)
                     != (fixed_type(column), column.sparse, column.multi) =>
             {
-                return refuse(format!("the type of column `{}`", column.name));
+                let (has, declared) = (kind_of(column), kind_of(declared));
+                return refuse(format!(
+                    "the type of column `{}` (it is {has}; the declaration has {declared})",
+                    column.name
+                ));
             }
             Some(declared) if declared.default != column.default => {
                 return refuse(format!("the default of column `{}`", column.name));
@@ -189,7 +193,9 @@ pub(crate) fn without_column(schema: &Schema, name: &str) -> Result<Schema> {
             index.name
         )));
     }
-    if let Some((embedded, _)) = schema.embeddings().find(|(_, embed)| embed.from == name) {
+    if let Some((embedded, _)) =
+        schema.embeddings().find(|(_, embed)| embed.sources().any(|from| from == name))
+    {
         return Err(Error::invalid(format!(
             "vector column `{}` is embedded from column `{name}`; drop it first, or take its model away",
             embedded.name

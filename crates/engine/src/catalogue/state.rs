@@ -13,6 +13,7 @@ mod notes;
 mod places;
 mod recovery;
 mod renaming;
+mod renewal;
 mod restore;
 mod shared_entry;
 mod splits;
@@ -26,6 +27,7 @@ pub(crate) use notes::NotesCommand;
 pub(crate) use places::{Birth, Place};
 pub(crate) use recovery::Keeper;
 pub(crate) use renaming::Rename;
+pub(crate) use renewal::RenewalStep;
 pub(crate) use restore::Restored;
 pub(crate) use shared_entry::SharedEntry;
 pub(crate) use splits::SplitStep;
@@ -103,6 +105,8 @@ pub(crate) enum CatalogueCommand {
     DropColumn { database: String, collection: String, column: String },
     /// Adds or drops a text index.
     ChangeText { database: String, collection: String, change: TextChange },
+    /// Begins or ends building the text indexes of an earlier analysis anew.
+    RenewTexts { collection: CollectionId, step: RenewalStep },
     /// Gives a column with a model its fingerprint, unless it has one.
     Fingerprint { collection: CollectionId, column: ColumnId, text: String },
     /// Drops a collection and its aliases.
@@ -151,6 +155,7 @@ impl CatalogueCommand {
             | Self::Alter { .. }
             | Self::AddColumn { .. }
             | Self::Fingerprint { .. }
+            | Self::RenewTexts { .. }
             | Self::SetAlias { .. }
             | Self::HoldLevel { .. }
             | Self::Split { .. }
@@ -253,7 +258,8 @@ pub(crate) struct Entry {
 impl Entry {
     /// The number of the next column.
     fn next_column(&self) -> ColumnId {
-        let texts = self.spec.schema.texts().iter().map(|index| index.id.0);
+        let texts =
+            self.spec.schema.texts().iter().map(|index| index.successor.unwrap_or(index.id).0);
         let highest =
             self.spec.schema.columns().iter().map(|column| column.id.0).chain(texts).max();
         ColumnId(self.next_column.max(highest.unwrap_or_default() + 1))
@@ -378,7 +384,8 @@ impl State {
     }
 
     fn change(&mut self, command: CatalogueCommand) -> Result<CatalogueOutcome> {
-        match command {
+        match self.with_analysis_in_force(command) {
+            CatalogueCommand::RenewTexts { collection, step } => self.renew_texts(collection, step),
             CatalogueCommand::Create { database, spec } => self.create(database, spec),
             CatalogueCommand::Restore { database, spec, schema_version, next_column, restored } => {
                 self.restore(database, spec, schema_version, next_column, restored)

@@ -86,6 +86,7 @@ impl Cluster {
             disk_bytes: holding.disk_bytes,
             far_bytes: hosted.seeded().map_or(0, |shard| far_bytes_of_shard(shard)),
             fork: hosted.seeded().and_then(|shard| shard.fork()).map(|fork| fork.child),
+            renewed: hosted.seeded().and_then(|shard| self.renewed_version(shard)),
             awaits_seed: hosted.opened.is_ok() && hosted.seeded().is_none(),
             seed_bytes: hosted.opened.as_ref().ok().and_then(|shard| shard.seed_progress()),
             problem,

@@ -1,5 +1,5 @@
 //! The thread that takes splits on: those of the shards that this node leads, also on a node that is
-//! alone. It then lets the writes go on that have waited for them.
+//! alone. It then lets the writes go on that have waited for them. It also renews text indexes.
 //!
 //! It remembers nothing that matters. The next leader goes on from the catalogue and the shard's log.
 
@@ -59,6 +59,7 @@ struct Rounds {
     resting: BTreeMap<GroupId, Instant>,
     may_have_forks: bool,
     next_sweep: Instant,
+    next_renewal: Instant,
 }
 
 #[derive(Default)]
@@ -82,6 +83,7 @@ pub(crate) fn start_splitter(cluster: &Arc<Cluster>, threads: Threads) -> Result
         resting: BTreeMap::new(),
         may_have_forks: true,
         next_sweep: cluster.clock.now(),
+        next_renewal: cluster.clock.now(),
     };
     let round = move || if rounds.round() { BUSY_PAUSE } else { IDLE_PAUSE };
     Periodic::paced("splitter", BUSY_PAUSE, threads, round)
@@ -221,6 +223,10 @@ impl Rounds {
             };
             self.may_have_forks =
                 names.all().any(is_behind) | cluster.catalogue.remove_stray_forks();
+        }
+        if now >= self.next_renewal {
+            self.next_renewal = now + REPEAT_AFTER;
+            cluster.renew_texts(&names);
         }
         cluster.release_writes(&names, now) || !self.progress.is_empty()
     }

@@ -19,6 +19,8 @@ pub struct Terms {
     pub write_cancel: Option<Cancel>,
     /// The version that a write expects of each of its rows.
     pub versions: Option<Arc<[Version]>>,
+    /// The other rows that an upsert deletes.
+    pub replaced: Option<Arc<RowFilter>>,
     /// A hash of a write's request, which tells a retry from another write with its id.
     pub digest: Option<std::num::NonZeroU32>,
 }

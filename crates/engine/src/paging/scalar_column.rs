@@ -2,7 +2,7 @@
 
 use arrow_array::ArrayRef;
 use std::borrow::Cow;
-use vicinal_filter::TimeUnit;
+use vicinal_filter::{JsonPath, TimeUnit};
 use vicinal_segment::{Rows, columns};
 use vicinal_types::{Column, ColumnType, Error, Result, ScalarType, Schema};
 
@@ -17,6 +17,15 @@ impl<'a> Scalar<'a> {
     pub(crate) fn named(schema: &'a Schema, name: &str) -> Result<Self> {
         let (column, scalar) = scalar_column(schema, name)?;
         Ok(Self { column, scalar })
+    }
+
+    /// The same, or the JSON column of a path.
+    pub(crate) fn or_path(schema: &'a Schema, name: &str) -> Result<(Self, Option<JsonPath>)> {
+        let path = schema.column(name).is_none().then(|| JsonPath::named(schema, name)).transpose();
+        match path.map_err(Error::invalid)?.flatten() {
+            Some((column, path)) => Ok((Self::named(schema, &column.name)?, Some(path))),
+            None => Ok((Self::named(schema, name)?, None)),
+        }
     }
 
     /// The values of some rows, as an array and the positions in it.
@@ -59,16 +68,6 @@ pub(crate) fn scalar_column<'a>(
     Ok((column, scalar))
 }
 
-/// The column that rows are grouped by.
-///
-/// # Errors
-/// `Invalid` if there is no such column, or its values cannot be group keys.
-pub(crate) fn group_column<'a>(schema: &'a Schema, name: &str) -> Result<(&'a Column, ScalarType)> {
-    let by = Scalar::named(schema, name)?;
-    check_key(by, None)?;
-    Ok((by.column, by.scalar))
-}
-
 /// Checks that a column's values can be group keys.
 pub(crate) fn check_key(
     Scalar { column, scalar }: Scalar<'_>,
@@ -97,7 +96,7 @@ pub(crate) fn check_key(
         ))),
         ScalarType::Float32 | ScalarType::Float64 | ScalarType::Json | ScalarType::Array(_) => {
             Err(Error::invalid(format!(
-                "column `{name}` holds {scalar} values; groups are those of bools, integers, timestamps and strings"
+                "column `{name}` holds {scalar} values; groups are those of bools, integers, timestamps and strings, or of a path into json"
             )))
         }
     }

@@ -82,6 +82,9 @@ pub(crate) struct ReplicaReport {
     /// The child for which it has a fork, while their split waits for its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) fork: Option<GroupId>,
+    /// The version of the schema, once it has built the successors of that one's text indexes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) renewed: Option<u32>,
     /// Why it cannot go on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) problem: Option<String>,

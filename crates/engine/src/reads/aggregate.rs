@@ -5,13 +5,17 @@ mod keys;
 mod parts;
 mod tally;
 
+pub(crate) use keys::KeyColumn;
+
 use crate::handle::CollectionHandle;
 use crate::paging::scalar_column::Scalar;
 use crate::request::Done;
+use crate::request::groups::{GroupColumn, GroupOrder};
 use groups::Groups;
 use tally::Tally;
-use vicinal_filter::{RowFilter, TimeUnit};
+use vicinal_filter::RowFilter;
 use vicinal_segment::{GroupTexts, Passing, Rows, SegmentView};
+use vicinal_shard::command::NeededLevel;
 use vicinal_types::{Cancel, Error, Result, ScalarValue, Schema, limits};
 
 /// Rows processed together, column by column. Their groups and values fit in the L1 cache.
@@ -40,23 +44,6 @@ pub struct Aggregate {
     pub partial_ok: bool,
 }
 
-/// A column to group rows by.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupColumn {
-    /// The column's name. Rows with the same value, including null, form a group. An array column
-    /// groups by item, so a row belongs to one group per distinct item.
-    pub column: String,
-    /// Groups timestamps into intervals of this unit. The key is the start of the interval.
-    pub unit: Option<TimeUnit>,
-}
-
-impl GroupColumn {
-    /// Groups by a column's unmodified values.
-    pub fn new(column: impl Into<String>) -> Self {
-        Self { column: column.into(), unit: None }
-    }
-}
-
 /// A function of a column's values, nulls left out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Figure {
@@ -80,16 +67,6 @@ pub enum Function {
     Sum,
     /// The mean of numbers.
     Avg,
-}
-
-/// Which groups come first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum GroupOrder {
-    /// Groups with the most rows first. Ties are ordered by key.
-    #[default]
-    Count,
-    /// Ascending by the first key, then by the next. Nulls come last.
-    Key,
 }
 
 /// The result of an aggregation.
@@ -131,7 +108,7 @@ impl CollectionHandle {
     /// Computes figures for groups of rows. A cheap request finishes before this returns. Others
     /// run on a pool.
     pub fn aggregate(&self, asked: Aggregate, cancel: Cancel, done: Done<Aggregated>) {
-        let checked = asked.check_limits();
+        let checked = asked.check_limits(self.engine.catalogue().level_in_force());
         let reading = checked.and_then(|()| self.reading(asked.filter.as_ref(), asked.partial_ok));
         let reading = match reading {
             Ok(reading) => reading,
@@ -165,7 +142,10 @@ impl Aggregate {
         rows.saturating_mul(ROW_NANOS + keys * KEY_NANOS + figures * FIGURE_NANOS)
     }
 
-    fn check_limits(&self) -> Result<()> {
+    fn check_limits(&self, level: u32) -> Result<()> {
+        if matches!(self.order, GroupOrder::ReversedCount | GroupOrder::ReversedKey) {
+            NeededLevel { level: 16, feature: "reversed orders of groups" }.check(level)?;
+        }
         let (limit, max) = (self.limit, limits::GROUPS_MAX);
         if limit == 0 || limit > max {
             return Err(Error::invalid(format!("limit {limit} is not between 1 and {max}")));
@@ -258,13 +238,12 @@ impl<'a> Pass<'a> {
     fn finish(self, asked: &Aggregate) -> Result<Aggregated> {
         let count = self.groups.len();
         let mut order: Vec<usize> = (0..count).collect();
-        let by_key = |a: usize, b: usize| self.groups.compare(a, b);
-        match asked.order {
-            GroupOrder::Count => {
-                order.sort_unstable_by(|&a, &b| self.rows[b].cmp(&self.rows[a]).then(by_key(a, b)))
-            }
-            GroupOrder::Key => order.sort_unstable_by(|&a, &b| by_key(a, b)),
-        }
+        order.sort_unstable_by(|&a, &b| {
+            asked
+                .order
+                .of_rows(self.rows[a], self.rows[b])
+                .then_with(|| self.groups.compare(asked.order, a, b))
+        });
         order.truncate(asked.limit);
         self.answer(&order, Tally::value)
     }

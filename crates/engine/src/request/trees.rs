@@ -5,11 +5,12 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use vicinal_filter::RowFilter;
 use vicinal_postings::SparseVector;
-use vicinal_segment::SegmentView;
+use vicinal_segment::{RowName, SegmentView};
 use vicinal_text::Reading;
 use vicinal_types::{Effort, RowId, SegmentId, ShardId, TenantKey, VectorInput};
 
 use super::explanation::Placement;
+use super::page::{Matches, ResultPage};
 use super::{Search, SearchAnswer};
 
 /// A search for one or many trees.
@@ -21,6 +22,8 @@ pub struct TreeSearch {
     pub common: Search,
     /// Whether hits say where the words stand.
     pub highlight: bool,
+    /// What else each tree gives.
+    pub page: ResultPage,
     /// Whether the answer has the plans in place of columns.
     pub explain: Option<TreeExplain>,
 }
@@ -74,6 +77,8 @@ pub enum StageKind {
         reading: Reading,
         /// How many of its words a row needs.
         words_min: usize,
+        /// The same in hundredths, if that is more.
+        percent_min: usize,
         /// The only rows that are counted and found.
         scope: Option<RowFilter>,
     },
@@ -85,6 +90,17 @@ pub enum StageKind {
     Diverse(String, f32),
     /// Searches a column by examples.
     Recommend(Box<Recommend>),
+    /// Gives the rows of its input the scores of a model. Its depth is their number.
+    Rerank(Rerank),
+}
+
+/// The engine calls no model. A search without scores finds the rows to score, and is then repeated with them.
+#[derive(Clone, Debug, Default)]
+pub struct Rerank {
+    /// The columns that the model reads. Empty for those of the search's text index.
+    pub columns: Vec<String>,
+    /// The rows with their scores. Others are left out.
+    pub scored: Option<Vec<(RowName, f32)>>,
 }
 
 /// A search for rows that are like some examples and unlike others.
@@ -150,6 +166,10 @@ pub struct TreeAnswer {
     pub stages: Vec<Vec<StageScores>>,
     /// For each tree, the highlights of its hits.
     pub highlights: Vec<Vec<Highlight>>,
+    /// For each tree, its matches if they were counted.
+    pub matches: Vec<Option<Matches>>,
+    /// For each tree, whether it has too few hits because a stage has reached its depth.
+    pub ended_by_depth: Vec<bool>,
     /// The stages of an explained tree, inputs first.
     pub plans: Vec<StagePlan>,
     /// Where it ran.
@@ -178,6 +198,8 @@ pub struct Highlight {
     pub item: u32,
     /// They ascend, and do not touch.
     pub bytes: Vec<Range<usize>>,
+    /// The part of the text that they are in, if snippets were asked for.
+    pub snippet: String,
 }
 
 /// How one stage is run.
@@ -185,7 +207,7 @@ pub struct Highlight {
 pub struct StagePlan {
     /// Its name.
     pub name: String,
-    /// `nearest`, `sparse`, `multi`, `text`, `recommend`, `fuse`, `formula` or `diverse`.
+    /// `nearest`, `sparse`, `multi`, `text`, `recommend`, `fuse`, `formula`, `diverse`, `rerank` or `order`.
     pub kind: &'static str,
     /// Its column, index, method or formula.
     pub target: String,

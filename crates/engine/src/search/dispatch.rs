@@ -43,7 +43,9 @@ impl Dispatcher<'_> {
             Err(error) => done(Err(error)),
             Ok(plan) => match plan.placement(evaluation_nanos) {
                 Placement::Inline if !self.scans.wants(&plan) => done(plan.run_here(Threads::One)),
-                _ => self.submit(plan, done),
+                Placement::Inline | Placement::Pool | Placement::Spread(_) => {
+                    self.submit(plan, done)
+                }
             },
         }
     }

@@ -15,14 +15,14 @@ use super::Plan;
 use super::answer::Output;
 use super::ranking::GroupKey;
 use super::threads::Threads;
-use crate::paging::scalar_column::group_column;
+use crate::paging::scalar_column::{Scalar, check_key};
 use crate::request::{QueryHits, Search};
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array as _, ArrayRef};
 use found::Gathered;
 use std::sync::Arc;
-use vicinal_filter::{Expression, Node, Operator, Parameters, RowFilter, Value};
+use vicinal_filter::{Expression, JsonKey, JsonPath, Node, Operator, Parameters, RowFilter, Value};
 use vicinal_index::KeyRange;
 use vicinal_planner::SearchPlan;
 use vicinal_segment::{
@@ -50,6 +50,8 @@ const PARAMETER: &str = "groups";
 pub(crate) struct Grouping {
     column: Column,
     scalar: ScalarType,
+    /// No filter says which rows have a value there, so such groups are not narrowed.
+    path: Option<JsonPath>,
     /// The one value of rows that are older than the column.
     default: ArrayRef,
     /// Groups wanted, including those that the offset skips.
@@ -80,7 +82,8 @@ impl Grouping {
         texts: impl FnOnce() -> GroupTexts,
     ) -> Result<Option<Self>> {
         let Some(asked) = &search.group_by else { return Ok(None) };
-        let (column, scalar) = group_column(schema, &asked.column)?;
+        let (by @ Scalar { column, scalar }, path) = Scalar::or_path(schema, &asked.column)?;
+        path.as_ref().map_or_else(|| check_key(by, None), |_| Ok(()))?;
         let (size, max) = (asked.size, limits::K_MAX);
         if size == 0 || size > max {
             return Err(Error::invalid(format!("group_size {size} is not between 1 and {max}")));
@@ -96,6 +99,7 @@ impl Grouping {
             default: columns::constant(scalar, column.default.as_ref(), 1),
             column: column.clone(),
             scalar,
+            path,
             wanted,
             offset: search.offset,
             size,
@@ -117,6 +121,15 @@ impl Grouping {
         if array.is_null(row) {
             return GroupKey::Null;
         }
+        if let Some(path) = &self.path {
+            return match path.key(array.as_string::<i32>().value(row)) {
+                JsonKey::Null => GroupKey::Null,
+                JsonKey::Bool(value) => GroupKey::Bool(value),
+                JsonKey::Int(value) => GroupKey::Int(value),
+                JsonKey::Float(value) => GroupKey::Float(value.to_bits()),
+                JsonKey::Text(text) => GroupKey::Text(text),
+            };
+        }
         match self.scalar {
             ScalarType::Bool => GroupKey::Bool(array.as_boolean().value(row)),
             ScalarType::Int8 => GroupKey::Int(array.as_primitive::<Int8Type>().value(row).into()),
@@ -125,7 +138,7 @@ impl Grouping {
             ScalarType::Int64 | ScalarType::Timestamp => {
                 GroupKey::Int(array.as_primitive::<Int64Type>().value(row))
             }
-            ScalarType::String => GroupKey::Text(array.as_string::<i32>().value(row)),
+            ScalarType::String => GroupKey::Text(array.as_string::<i32>().value(row).into()),
             ScalarType::Float32 | ScalarType::Float64 | ScalarType::Json | ScalarType::Array(_) => {
                 unreachable!("{} values are no keys, which was checked", self.scalar)
             }
@@ -135,7 +148,7 @@ impl Grouping {
     /// A filter for the rows of the given groups, or of all other groups.
     fn filter(&self, groups: &[GroupKey<'_>], among: Among) -> Result<RowFilter> {
         let column = || Node::column(&self.column.name);
-        let values: Vec<_> = groups.iter().filter_map(|key| self.constant(*key)).collect();
+        let values: Vec<_> = groups.iter().filter_map(|key| self.constant(key)).collect();
         let has_null = values.len() < groups.len();
         let is_null = Node::call(Operator::IsNull, vec![column()]);
         let not = |node| Node::call(Operator::Not, vec![node]);
@@ -165,15 +178,16 @@ impl Grouping {
         Ok(RowFilter { expression, parameters })
     }
 
-    fn constant(&self, key: GroupKey<'_>) -> Option<Value> {
-        match key {
+    fn constant(&self, key: &GroupKey<'_>) -> Option<Value> {
+        match *key {
             GroupKey::Null => None,
             GroupKey::Bool(value) => Some(Value::Bool(value)),
             GroupKey::Int(value) if self.scalar == ScalarType::Timestamp => {
                 Some(Value::Timestamp(value))
             }
             GroupKey::Int(value) => Some(Value::Int(value)),
-            GroupKey::Text(text) => Some(Value::Text(text.to_owned())),
+            GroupKey::Float(bits) => Some(Value::Float(f64::from_bits(bits))),
+            GroupKey::Text(ref text) => Some(Value::Text(text.to_string())),
         }
     }
 }
@@ -192,6 +206,11 @@ impl Plan {
         let distances = match self.search.only_groups.get(at) {
             None => self.gather(query, &mut gathered, threads)?,
             Some(keys) if keys.is_empty() => 0,
+            Some(keys) if grouping.path.is_some() => {
+                let keys = keys.iter().map(|key| GroupKey::of(key.as_ref()));
+                gathered.only = Some(keys.collect::<Result<_>>()?);
+                self.gather(query, &mut gathered, threads)?
+            }
             Some(keys) => {
                 let keys = keys.iter().map(|key| GroupKey::of(key.as_ref()));
                 let filter = grouping.filter(&keys.collect::<Result<Vec<_>>>()?, Among::Only)?;

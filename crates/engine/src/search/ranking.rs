@@ -3,18 +3,21 @@
 //! A row is any handle with an order: a candidate of a segment, or a hit in the answer of a node.
 
 use crate::request::HitGroup;
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use vicinal_types::{Error, Result, ScalarValue};
 
 /// The value that the rows of a group share.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum GroupKey<'a> {
     Null,
     Bool(bool),
     /// An integer, or a timestamp.
     Int(i64),
-    Text(&'a str),
+    /// The bits of a fraction in JSON.
+    Float(u64),
+    Text(Cow<'a, str>),
 }
 
 /// Rows by their group.
@@ -43,7 +46,7 @@ impl<'a, R: Copy> Groups<'a, R> {
             Some(&number) => self.groups[number].1.push(row),
             None if self.is_closed => {}
             None => {
-                self.numbers.insert(key, self.groups.len());
+                self.numbers.insert(key.clone(), self.groups.len());
                 self.groups.push((key, vec![row]));
             }
         }
@@ -66,7 +69,7 @@ impl<'a, R: Copy> Groups<'a, R> {
     pub(crate) fn close(&mut self, count: usize, order: impl Fn(&R, &R) -> Ordering) {
         self.is_closed = true;
         keep_nearest(&mut self.groups, count, |(_, a), (_, b)| order(&a[0], &b[0]));
-        let keys = self.groups.iter().enumerate().map(|(number, (key, _))| (*key, number));
+        let keys = self.groups.iter().enumerate().map(|(number, (key, _))| (key.clone(), number));
         self.numbers = keys.collect();
     }
 
@@ -93,28 +96,30 @@ impl<'a> GroupKey<'a> {
             None => Ok(Self::Null),
             Some(ScalarValue::Bool(value)) => Ok(Self::Bool(*value)),
             Some(ScalarValue::Int(value)) => Ok(Self::Int(*value)),
-            Some(ScalarValue::Text(text)) => Ok(Self::Text(text)),
-            Some(other @ (ScalarValue::Float(_) | ScalarValue::Array(_))) => Err(Error::invalid(
-                format!("{other} is no key of a group; keys are bools, integers or strings"),
-            )),
+            Some(ScalarValue::Text(text)) => Ok(Self::Text(text.into())),
+            Some(ScalarValue::Float(value)) => Ok(Self::Float(value.to_bits())),
+            Some(other @ ScalarValue::Array(_)) => Err(Error::invalid(format!(
+                "{other} is no key of a group; keys are bools, integers or strings"
+            ))),
         }
     }
 
     /// Bytes of its text.
-    pub(crate) fn text_bytes(self) -> usize {
+    pub(crate) fn text_bytes(&self) -> usize {
         match self {
-            GroupKey::Null | GroupKey::Bool(_) | GroupKey::Int(_) => 0,
+            GroupKey::Null | GroupKey::Bool(_) | GroupKey::Int(_) | GroupKey::Float(_) => 0,
             GroupKey::Text(text) => text.len(),
         }
     }
 
     /// The value; none for null.
-    pub(crate) fn value(self) -> Option<ScalarValue> {
+    pub(crate) fn value(&self) -> Option<ScalarValue> {
         match self {
             GroupKey::Null => None,
-            GroupKey::Bool(value) => Some(ScalarValue::Bool(value)),
-            GroupKey::Int(value) => Some(ScalarValue::Int(value)),
-            GroupKey::Text(text) => Some(ScalarValue::Text(text.to_owned())),
+            GroupKey::Bool(value) => Some(ScalarValue::Bool(*value)),
+            GroupKey::Int(value) => Some(ScalarValue::Int(*value)),
+            GroupKey::Float(bits) => Some(ScalarValue::Float(f64::from_bits(*bits))),
+            GroupKey::Text(text) => Some(ScalarValue::Text(text.to_string())),
         }
     }
 }

@@ -6,6 +6,7 @@
 //! | 8 | a hash of the search |
 //! | 4 | the score of the page's last row |
 //! | 8 each | rows in scope, the sum of their lengths, then the rows of each word |
+//! | 4 + … | only in a walk by `order_by`: the length of that row's key, and the key |
 //! | … | the name of that row |
 //!
 //! Numbers are little-endian. With the statistics of the first page, writes shift no score.
@@ -19,6 +20,7 @@ use crate::paging::cursor::{BY_KEYS, decode_name, encode_name};
 pub(super) struct Cursor {
     pub(super) statistics: Statistics,
     pub(super) score: f32,
+    pub(super) key: Option<Vec<u8>>,
     pub(super) id: RowName,
 }
 
@@ -32,21 +34,35 @@ impl Cursor {
                 .chain(word_rows)
                 .flat_map(|count| count.to_le_bytes()),
         );
+        if let Some(key) = &self.key {
+            bytes.extend(u32::try_from(key.len()).expect("keys are short").to_le_bytes());
+            bytes.extend(key);
+        }
         encode_name(self.id.borrowed(), &mut bytes);
         bytes
     }
 
     /// None unless it is of this search, which has `word_count` words.
-    pub(super) fn decode(bytes: &[u8], search: u64, word_count: usize) -> Option<Self> {
+    pub(super) fn decode(
+        bytes: &[u8],
+        search: u64,
+        word_count: usize,
+        has_key: bool,
+    ) -> Option<Self> {
         let rest = bytes.strip_prefix(&[BY_KEYS])?.strip_prefix(&search.to_le_bytes())?;
         let (score, rest) = rest.split_first_chunk()?;
-        let (numbers, id) = rest.split_at_checked(8 * (2 + word_count))?;
+        let (numbers, mut id) = rest.split_at_checked(8 * (2 + word_count))?;
         let mut numbers = numbers.as_chunks().0.iter().map(|bytes| u64::from_le_bytes(*bytes));
         let statistics = Statistics {
             row_count: numbers.next()?,
             length_sum: numbers.next()?,
             word_rows: numbers.collect(),
         };
-        Some(Self { statistics, score: f32::from_le_bytes(*score), id: decode_name(id)? })
+        let mut key = None;
+        if has_key {
+            let len = u32::from_le_bytes(*id.split_off(..4)?.as_array()?);
+            key = Some(id.split_off(..len as usize)?.to_vec());
+        }
+        Some(Self { statistics, score: f32::from_le_bytes(*score), key, id: decode_name(id)? })
     }
 }

@@ -1,38 +1,40 @@
 //! Checks the trees of a search against their collection, and lays their stages out in one list.
 
+mod checked;
 mod checks;
 mod examples;
 mod levels;
+mod page;
+mod paging;
+mod rerank;
 mod shaping;
 
-use std::cmp::Ordering;
 use std::ops::Range;
 
 use vicinal_filter::RowFilter;
-use vicinal_postings::{Bm25, SparseVector};
+use vicinal_postings::Bm25;
 use vicinal_segment::{
     MultiQuery, Recipe, RowName, filter_of_keys, fixed_keys, has_text_keys, listed,
 };
 use vicinal_storage::Bug;
 use vicinal_text::Query;
 use vicinal_types::limits::{HITS_MAX, MESSAGE_BYTES_MAX};
-use vicinal_types::{
-    Column, Effort, Error, IdType, Ids, Metric, Nearer, Result, RowId, Schema, TenantKey,
-    VectorInput,
-};
+use vicinal_types::{Error, IdType, Ids, Nearer, Result, RowId, Schema, TenantKey};
 
 use self::checks::check_common;
 use self::examples::name_examples;
 use self::levels::fit_to_level;
 use super::cursor::Cursor;
-use super::format::Row;
+use super::format::{Row, Task};
 use crate::handle::CollectionHandle;
-use crate::request::trees::{FuseMethod, Stage, StageKind, TreeExplain, TreeSearch};
+use crate::request::trees::{Stage, StageKind, TreeExplain, TreeSearch};
 use crate::request::{Collection, Search};
 use crate::resources::sights::only_key;
 use crate::search::Grouping;
 
+pub(super) use checked::{Action, Checked, Role, Text};
 pub(super) use examples::{Examples, Given, check_example_bytes};
+pub(super) use page::{CheckedFacet, Order, Sources};
 pub(super) use shaping::{Diverse, Formula};
 
 /// The rows that a stage hands up, unless k is more.
@@ -48,6 +50,12 @@ pub(super) const NO_FILTER: usize = 0;
 pub(super) struct Forest {
     pub(super) common: Search,
     pub(super) highlight: bool,
+    /// The length of snippets, and the columns in which a hit without highlights has one.
+    pub(super) snippets: Option<(usize, Vec<String>)>,
+    /// None unless the matches are counted.
+    pub(super) facets: Option<Vec<CheckedFacet>>,
+    /// Where the matches of each tree come from.
+    pub(super) sources: Vec<Sources>,
     pub(super) explain: Option<TreeExplain>,
     /// Each comes after its inputs.
     pub(super) stages: Vec<Checked>,
@@ -71,47 +79,16 @@ pub(super) struct Forest {
     example_bytes: usize,
 }
 
-/// A stage whose names and defaults are resolved.
-pub(super) struct Checked {
-    pub(super) action: Action,
-    /// What the vector of its action is made from, if it is a recommendation.
-    pub(super) examples: Option<Box<Examples>>,
-    pub(super) inputs: Vec<usize>,
-    /// The number of its filter, which includes those above it.
-    pub(super) filter: usize,
-    pub(super) depth: usize,
-    pub(super) name: String,
-    pub(super) weight: f32,
-    pub(super) radius: Option<f32>,
-    pub(super) is_top: bool,
-    /// Whether hits show its scores.
-    pub(super) is_shown: bool,
-}
-
-pub(super) enum Action {
-    Dense { column: String, metric: Metric, vector: VectorInput, effort: Effort },
-    Sparse(Recipe, SparseVector, Effort),
-    Multi(MultiQuery, Effort),
-    Text(Recipe, Text),
-    Fuse(FuseMethod),
-    Formula(Box<Formula>),
-    Diverse(Box<Diverse>),
-}
-
-pub(super) struct Text {
-    pub(super) query: Query,
-    pub(super) bm25: Bm25,
-    pub(super) words_min: usize,
-    /// The number of the filter for the rows that count.
-    pub(super) scope: usize,
-}
-
 /// What a stage takes over from those above it.
 #[derive(Clone, Copy)]
 struct Above<'a> {
     schema: &'a Schema,
     filter: usize,
+    /// The same without the filters of the facets.
+    loose: usize,
     depth: usize,
+    /// Whether that depth is nobody's wish.
+    grows: bool,
 }
 
 /// What is known of a stage once its inputs are laid out.
@@ -119,6 +96,7 @@ struct Above<'a> {
 struct Known<'a> {
     /// The number of a text's scope.
     scope: usize,
+    loose: usize,
     /// The first of all stages below it.
     first: usize,
     inputs: &'a [usize],
@@ -128,13 +106,13 @@ impl Forest {
     pub(super) fn new(
         handle: &CollectionHandle,
         collection: &Collection,
-        search: TreeSearch,
+        mut search: TreeSearch,
     ) -> Result<Self> {
-        let (TreeSearch { mut trees, mut common, highlight, explain }, schema) =
-            (search, &collection.spec.schema);
-        check_common(schema, &common, &trees)?;
-        let level = handle.engine.catalogue().level_in_force();
-        trees.iter_mut().try_for_each(|top| fit_to_level(top, level))?;
+        let schema = &collection.spec.schema;
+        check_common(schema, &search)?;
+        fit_to_level(&mut search, handle.engine.catalogue().level_in_force())?;
+        let TreeSearch { trees, mut common, highlight, page, explain } =
+            rerank::prepared(schema, search)?;
         let (resources, keys) = (handle.resources(), handle.fixed_keys(common.filter.as_ref()));
         let tenant = only_key(keys.as_deref()).cloned();
         if let (Some(key), None, Some(TreeExplain::Why(_))) =
@@ -150,7 +128,11 @@ impl Forest {
             grouping: Grouping::new(schema, &common, || resources.group_texts(MESSAGE_BYTES_MAX))?,
             filter: filters.len() - 1,
             common,
-            highlight,
+            highlight: highlight || page.snippet_characters > 0,
+            snippets: (page.snippet_characters > 0)
+                .then(|| (page.snippet_characters, rerank::text_columns(schema, &trees[0]))),
+            facets: None,
+            sources: Vec::new(),
             explain,
             filters,
             stages: Vec::new(),
@@ -164,7 +146,8 @@ impl Forest {
             example_bytes: 0,
             now: resources.clock.unix_micros().try_into().unwrap_or(i64::MAX),
         };
-        trees.into_iter().try_for_each(|top| forest.add_tree(handle, schema, top))?;
+        let order = forest.add_facets(schema, page)?;
+        trees.into_iter().try_for_each(|top| forest.add_tree(handle, schema, top, &order))?;
         forest.check_batch()?;
         forest.paging = forest
             .common
@@ -178,6 +161,22 @@ impl Forest {
     /// The direction of the hits' scores.
     pub(super) fn nearer(&self) -> Nearer {
         self.stages[self.stages.len() - 1].nearer()
+    }
+
+    /// The number of a stage's tree.
+    pub(super) fn tree_of(&self, stage: usize) -> usize {
+        self.trees.partition_point(|tree| tree.end <= stage)
+    }
+
+    /// Names the index and the words that a task's statistics are of.
+    pub(super) fn words_hash(&self, task: &Task) -> Option<u64> {
+        let stage = self.stages.get(task.stage)?;
+        let (recipe, text) =
+            if stage.is_order() { &self.stages[stage.inputs[0]] } else { stage }.text()?;
+        let hash = |seed, (word, _): (&str, _)| {
+            xxhash_rust::xxh3::xxh3_64_with_seed(word.as_bytes(), seed)
+        };
+        Some(text.query.words().fold(recipe.id.0.into(), hash))
     }
 
     /// Where the last page ended.
@@ -234,12 +233,14 @@ impl Forest {
         handle: &CollectionHandle,
         schema: &Schema,
         mut top: Stage,
+        order: &[RowFilter],
     ) -> Result<()> {
         let others = name_examples(schema, &mut top, |key| match key {
             Some(key) => handle.clone().with_key(key)?.key_of_ids(None, "a search"),
             None => handle.key_of_ids(self.filters[self.filter].as_ref(), "a search"),
         })?;
-        let filter = self.narrowed(self.filter, others)?;
+        let loose = self.narrowed(self.filter, others)?;
+        let filter = self.with_facets(loose)?;
         let Search { k, offset, radius, .. } = self.common;
         let size = self.common.group_by.as_ref().map_or(1, |groups| groups.size);
         let depth = if top.depth == 0 { DEPTH.max(k * size) } else { top.depth };
@@ -249,39 +250,61 @@ impl Forest {
             ));
         }
         let (first, top) = (self.stages.len(), Stage { radius: radius.or(top.radius), ..top });
-        let at = self.add(top, Above { schema, filter, depth })?;
+        let is_blank = matches!(&top.kind, StageKind::Text { text, .. } if text.trim().is_empty());
+        let above = Above { schema, filter, loose, depth, grows: top.depth == 0 };
+        let mut at = self.add(top, above)?;
+        let sources = self.sources_below(at);
+        if !order.is_empty() || is_blank && self.facets.is_some() {
+            at = self.add_order(schema, order, is_blank && sources.texts == [at])?;
+        }
         let of_inputs: usize =
             self.stages[at].inputs.iter().map(|input| self.stages[*input].depth).sum();
         let top = &mut self.stages[at];
         (top.is_top, top.is_shown) = (true, !top.name.is_empty());
+        top.grows = top.is_order() && self.grouping.is_some();
         // One row more than a page says whether another follows.
+        let needed = (k + offset) * size + usize::from(self.common.cursor.is_some());
         top.depth = match self.grouping {
+            Some(_) if top.is_order() => needed.max(depth),
             Some(_) if of_inputs > 0 => of_inputs,
-            Some(_) | None => (k + offset) * size + usize::from(self.common.cursor.is_some()),
+            // The counts should not change from page to page.
+            None if self.facets.is_some() && sources.handed == [at] => needed.max(depth),
+            Some(_) | None => needed,
         };
         self.trees.push(first..at + 1);
+        self.sources.push(sources);
         give_names(&mut self.stages[first..])
     }
 
+    /// The numbers of a stage's filter and of its scope, below the filter of this number.
+    fn filter_of(&mut self, stage: &Stage, schema: &Schema, above: usize) -> Result<[usize; 2]> {
+        let filter = self.narrowed(above, stage.filter.clone())?;
+        let StageKind::Text { scope, .. } = &stage.kind else { return Ok([filter, NO_FILTER]) };
+        Ok(match self.narrowed(NO_FILTER, scope.clone())? {
+            NO_FILTER => [filter, self.tenants_of(filter, schema)?],
+            scope if filter == NO_FILTER => [scope, scope],
+            scope => [self.narrowed(filter, self.filters[scope].clone())?, scope],
+        })
+    }
+
     fn add(&mut self, stage: Stage, above: Above<'_>) -> Result<usize> {
-        let Stage { mut kind, inputs, filter, depth, name, weight, radius } = stage;
-        let mut filter = self.narrowed(above.filter, filter)?;
-        let (mut scope, first) = (NO_FILTER, self.stages.len());
-        if let StageKind::Text { scope: given, .. } = &mut kind {
-            scope = self.narrowed(NO_FILTER, given.take())?;
-            if scope == NO_FILTER {
-                scope = self.tenants_of(filter, above.schema)?;
-            } else if filter == NO_FILTER {
-                filter = scope;
-            } else {
-                filter = self.narrowed(filter, self.filters[scope].clone())?;
-            }
+        let ([loose, scope], first) =
+            (self.filter_of(&stage, above.schema, above.loose)?, self.stages.len());
+        let has_facets = above.filter != above.loose;
+        let filter =
+            if has_facets { self.filter_of(&stage, above.schema, above.filter)?[0] } else { loose };
+        let Stage { mut kind, inputs, filter: _, depth, name, weight, radius } = stage;
+        let (depth, grows) = if depth == 0 { (above.depth, above.grows) } else { (depth, false) };
+        let mut below = Above { filter, loose, ..above };
+        if let StageKind::Rerank(_) = kind {
+            below.depth = DEPTH.max(depth);
         }
-        let inputs: Vec<_> = inputs
-            .into_iter()
-            .map(|input| self.add(input, Above { filter, ..above }))
-            .collect::<Result<_>>()?;
-        let depth = if depth == 0 { above.depth } else { depth };
+        below.grows &= !matches!(kind, StageKind::Rerank(_) | StageKind::Diverse(..));
+        let inputs: Vec<_> =
+            inputs.into_iter().map(|input| self.add(input, below)).collect::<Result<_>>()?;
+        inputs
+            .iter()
+            .for_each(|input| self.stages[*input].is_fused = matches!(kind, StageKind::Fuse(_)));
         let mut examples = None;
         if let StageKind::Recommend(asked) = kind {
             let (checked, search) = Examples::new(above.schema, *asked)?;
@@ -290,11 +313,17 @@ impl Forest {
             (examples, kind) = (Some(Box::new(checked)), search);
         }
         self.stages.push(Checked {
-            action: self.action(kind, above.schema, Known { scope, first, inputs: &inputs })?,
+            action: self.action(
+                kind,
+                above.schema,
+                Known { scope, loose, first, inputs: &inputs },
+            )?,
             examples,
             inputs,
             filter,
             depth,
+            grows,
+            is_fused: false,
             name,
             weight,
             radius,
@@ -314,13 +343,27 @@ impl Forest {
                 let recipe = Recipe::of_sparse(schema, schema.sparse_column(&column)?);
                 Action::Sparse(recipe, vector, effort.check()?)
             }
-            StageKind::Text { index, text, reading, words_min, .. } => {
+            StageKind::Text { index, text, mut reading, words_min, percent_min, .. } => {
                 let index = schema.text_index(&index)?;
                 let recipe = Recipe::of_text(schema, index)?;
-                let query = Query::read(recipe.analyser, &text, reading)
-                    .map_err(|error| Error::invalid(error.to_string()))?;
+                reading.needs_all = words_min == usize::MAX || percent_min == 100;
+                let query = recipe
+                    .query(|rules| Query::read(rules, &text, reading))
+                    .map_err(Error::invalid)?;
                 let bm25 = Bm25::new(index.k1, index.b).expect("the schema is checked");
-                Action::Text(recipe, Text { query, bm25, words_min, scope: known.scope })
+                let words_min = words_min.max(query.units().len() * percent_min / 100);
+                let Known { scope, loose, .. } = known;
+                Action::Text(
+                    recipe,
+                    Box::new(Text { query, bm25, words_min, scope, loose, role: Role::Ranks }),
+                )
+            }
+            StageKind::Rerank(rerank) => {
+                let named = |(name, score): (RowName, f32)| match name {
+                    RowName::Id(id) => (self.name_of(&id), score),
+                    RowName::Keyed(..) => (name, score),
+                };
+                Action::Rerank(rerank.scored.map(|rows| rows.into_iter().map(named).collect()))
             }
             StageKind::Multi(column, vectors, effort) => {
                 Action::Multi(MultiQuery::new(schema, &column, &vectors)?, effort.check()?)
@@ -354,101 +397,6 @@ impl Forest {
         }
         self.filters.push(Some(both));
         Ok(self.filters.len() - 1)
-    }
-
-    fn paging(&self, collection: &Collection, cursor: &[u8]) -> Result<(u64, Option<Cursor>)> {
-        if self.common.offset > 0 || self.grouping.is_some() || self.explain.is_some() {
-            return Err(Error::invalid(
-                "`cursor` does not go with offset, group_by or explain; leave one out",
-            ));
-        }
-        let (id, keys, word_count) = match &self.stages[..] {
-            [Checked { examples: Some(_), .. }] => {
-                return Err(Error::invalid(
-                    "`cursor` does not go with examples, whose vectors may change; page with `offset`",
-                ));
-            }
-            [Checked { action: Action::Multi(query, _), .. }] => {
-                (query.column, xxhash_rust::xxh3::xxh3_64(query.list().vectors).to_string(), 0)
-            }
-            [Checked { action: Action::Sparse(recipe, vector, _), .. }] => {
-                (recipe.id, format!("{:?}", vector.pairs()), 0)
-            }
-            [
-                Checked {
-                    action: Action::Text(recipe, Text { query, bm25, words_min, .. }), ..
-                },
-            ] => (recipe.id, format!("{query:?} {bm25:?} {words_min}"), query.words().len()),
-            _ => {
-                return Err(Error::invalid(
-                    "`cursor` needs a single stage without inputs; page through a tree with `offset`, and raise `depth` for more rows",
-                ));
-            }
-        };
-        let filter = self.filters[self.stages[0].filter].as_ref().map(RowFilter::key);
-        let hash = xxhash_rust::xxh3::xxh3_64(
-            format!("{} {id} {keys} {filter:?}", collection.id).as_bytes(),
-        );
-        let other = || {
-            Error::invalid(
-                "the cursor is of another search; repeat the query and the filter, or begin with an empty one",
-            )
-        };
-        let decode = || Cursor::decode(cursor, hash, word_count).ok_or_else(other);
-        Ok((hash, (!cursor.is_empty()).then(decode).transpose()?))
-    }
-}
-
-impl Checked {
-    pub(super) fn nearer(&self) -> Nearer {
-        match self.action {
-            Action::Dense { metric, .. } => Nearer::of(metric),
-            Action::Sparse(..)
-            | Action::Multi(..)
-            | Action::Text(..)
-            | Action::Fuse(_)
-            | Action::Formula(_)
-            | Action::Diverse(_) => Nearer::Higher,
-        }
-    }
-
-    /// One of its scores as a number that is greater for better rows.
-    pub(super) fn merit(&self, score: f32) -> f32 {
-        if self.nearer() == Nearer::Higher { score } else { -score }
-    }
-
-    /// The order of its rows.
-    pub(super) fn order(&self, a: &Row, b: &Row) -> Ordering {
-        self.merit(b.score()).total_cmp(&self.merit(a.score())).then_with(|| a.id.cmp(&b.id))
-    }
-
-    /// Whether a score is within its radius.
-    pub(super) fn reaches(&self, score: f32) -> bool {
-        self.radius.is_none_or(|radius| self.merit(score) > self.merit(radius))
-    }
-
-    pub(super) fn text(&self) -> Option<(&Recipe, &Text)> {
-        if let Action::Text(recipe, text) = &self.action { Some((recipe, text)) } else { None }
-    }
-
-    /// The column of its examples, or the one in which its rows are to differ.
-    pub(super) fn read_column(&self) -> Option<&Column> {
-        if let Action::Diverse(diverse) = &self.action {
-            return Some(&diverse.column);
-        }
-        self.examples.as_ref().map(|examples| &examples.column)
-    }
-
-    /// The name of its column or index.
-    pub(super) fn target(&self) -> &str {
-        match &self.action {
-            Action::Dense { column, .. } => column,
-            Action::Sparse(recipe, ..) | Action::Text(recipe, _) => &recipe.name,
-            Action::Multi(query, _) => &query.name,
-            Action::Fuse(_) => "fuse",
-            Action::Formula(_) => "formula",
-            Action::Diverse(_) => "diverse",
-        }
     }
 }
 

@@ -28,6 +28,12 @@ pub(super) struct Task {
     /// For a recommendation, once its examples are known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) queries: Option<Queries>,
+    /// The rows that are wanted, unless they are the stage's depth.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) depth: Option<usize>,
+    /// Between nodes: the number of the stage's text index, and a hash of its words. Both change by the catalogue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) words: Option<u64>,
 }
 
 /// A row gets its best score with a positive vector, unless a negative one is nearer.
@@ -62,6 +68,23 @@ pub(super) enum Work {
     Fetch,
     /// Says what the stage makes of one row.
     Judge,
+    /// Scores the rows that other inputs of a fusion have, since its depth has cut through a tie. Parts get
+    /// it as `Score`.
+    Tie,
+    /// Finds the first of the rows that the texts match, in the stage's order.
+    Order,
+    /// Counts the rows that the texts of a tree match.
+    Tally,
+    /// Counts those of the task's rows that they do not match.
+    TallyRows,
+}
+
+/// Some matches of a tree.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Tally {
+    pub(super) total: u64,
+    /// For each facet its values with their rows, and how many more it has that cannot be among the first.
+    pub(super) facets: Vec<(Vec<(ScalarValue, u64)>, usize)>,
 }
 
 /// The outcome of a task in one part.
@@ -78,6 +101,8 @@ pub(super) struct Reply {
     pub(super) summands: Vec<(u32, f64)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) terms: Terms,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) tallies: Vec<Tally>,
 }
 
 /// What the score of a row is made of.
@@ -91,6 +116,9 @@ pub(super) type Place = (usize, u32);
 pub(super) struct Row {
     pub(super) id: RowName,
     bits: u32,
+    /// The bits of what the result of a formula has beyond that score. Null has minus infinity.
+    #[serde(default, skip_serializing_if = "vicinal_shard::document::is_zero")]
+    rest: u64,
     /// The key of its group, once that is asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) key: Option<ScalarValue>,
@@ -110,6 +138,8 @@ pub(super) enum Load {
     /// The bits of the scores that a formula reads.
     Scores(Vec<Option<u32>>),
     Vector(Packed),
+    /// Its keys, as bytes that ascend in the order.
+    Order(Packed),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -130,7 +160,7 @@ impl Task {
 impl Work {
     /// Whether it needs only the segments of the task's rows.
     pub(super) fn is_by_id(self) -> bool {
-        !matches!(self, Self::Count | Self::Find | Self::Refill)
+        !matches!(self, Self::Count | Self::Find | Self::Refill | Self::Order | Self::Tally)
     }
 
     /// A round has only works of one turn, the lowest that is due. A part takes the view of a round
@@ -138,8 +168,10 @@ impl Work {
     pub(super) fn turn(self) -> u8 {
         match self {
             Self::Look => 0,
-            Self::Count | Self::Find | Self::Refill => 1,
-            Self::Score | Self::Group | Self::Fetch | Self::Judge => 2,
+            Self::Count | Self::Find | Self::Refill | Self::Order | Self::Tally => 1,
+            Self::Score | Self::Tie | Self::TallyRows | Self::Group | Self::Fetch | Self::Judge => {
+                2
+            }
             Self::Vectors => 3,
         }
     }
@@ -147,7 +179,7 @@ impl Work {
 
 impl Row {
     pub(super) fn new(id: RowName, score: f32, place: Option<Place>) -> Self {
-        Self { id, bits: score.to_bits(), key: None, load: None, place, part: 0 }
+        Self { id, bits: score.to_bits(), rest: 0, key: None, load: None, place, part: 0 }
     }
 
     pub(super) fn in_group(self, key: Option<ScalarValue>) -> Self {
@@ -159,7 +191,32 @@ impl Row {
     }
 
     pub(super) fn set_score(&mut self, score: f32) {
-        self.bits = score.to_bits();
+        (self.bits, self.rest) = (score.to_bits(), 0);
+    }
+
+    /// Gives it the result of a formula. Its score is the nearest finite f32, and the lowest for null.
+    #[expect(clippy::cast_possible_truncation, reason = "the rest is kept")]
+    pub(super) fn with_result(self, result: Option<f64>) -> Self {
+        let result = result.filter(|result| !result.is_nan()).unwrap_or(f64::NEG_INFINITY);
+        // Adding zero makes -0.0 the other zero.
+        let score = (result as f32).clamp(f32::MIN, f32::MAX) + 0.0;
+        Self { bits: score.to_bits(), rest: (result - f64::from(score) + 0.0).to_bits(), ..self }
+    }
+
+    pub(super) fn rest(&self) -> f64 {
+        f64::from_bits(self.rest)
+    }
+
+    pub(super) fn is_null(&self) -> bool {
+        self.rest() == f64::NEG_INFINITY
+    }
+
+    pub(super) fn ties(&self, other: &Self) -> bool {
+        self.score() == other.score() && self.rest == other.rest
+    }
+
+    pub(super) fn order_key(&self) -> &[u8] {
+        if let Some(Load::Order(key)) = self.load.as_deref() { &key.0 } else { &[] }
     }
 
     pub(super) fn take_vector(&mut self) -> Option<Packed> {

@@ -31,15 +31,29 @@ pub(super) fn fuse<'a>(
 }
 
 pub(super) fn comparable(method: FuseMethod, stage: &Checked, rows: &[Row]) -> Vec<f64> {
+    // A null counts like a row that the stage lacks.
+    let mut values = of_numbers(method, stage, &rows[..rows.partition_point(|row| !row.is_null())]);
+    values.resize(rows.len(), 0.0);
+    values
+}
+
+fn of_numbers(method: FuseMethod, stage: &Checked, rows: &[Row]) -> Vec<f64> {
     // A product can overflow, and infinities have no differences.
-    let merits =
-        rows.iter().map(|row| f64::from(stage.merit(row.score()).clamp(f32::MIN, f32::MAX)));
+    let merits = rows.iter().map(|row| {
+        f64::from(stage.merit(row.score()).clamp(f32::MIN, f32::MAX))
+            + row.rest().clamp(-1e30, 1e30)
+    });
     let (Some(most), Some(least)) = (merits.clone().next(), merits.clone().next_back()) else {
         return Vec::new();
     };
     match method {
         FuseMethod::Rrf(k) => {
-            (1..=rows.len()).map(|rank| 1.0 / (f64::from(k) + rank as f64)).collect()
+            let mut values = Vec::with_capacity(rows.len());
+            for tie in rows.chunk_by(Row::ties) {
+                let rank = values.len() + 1;
+                values.resize(values.len() + tie.len(), 1.0 / (f64::from(k) + rank as f64));
+            }
+            values
         }
         FuseMethod::MinMax if most == least => vec![1.0; rows.len()],
         FuseMethod::MinMax => merits.map(|merit| (merit - least) / (most - least)).collect(),
@@ -68,6 +82,8 @@ fn squashed(action: &Action, merit: f64) -> f64 {
         | Action::Multi(..)
         | Action::Fuse(_)
         | Action::Formula(_)
+        | Action::Rerank(_)
+        | Action::Order(_)
         | Action::Diverse(_) => 0.5 + angle,
         Action::Text(..) => 2.0 * angle,
     }

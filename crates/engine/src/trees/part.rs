@@ -6,7 +6,9 @@ mod fetch;
 mod formula;
 mod groups;
 mod keys;
+mod matches;
 mod multi;
+mod order;
 mod tenants;
 mod vectors;
 
@@ -82,6 +84,8 @@ struct Job<'a> {
     view: &'a Arc<View>,
     task: &'a Task,
     stage: &'a Checked,
+    /// The rows that are wanted.
+    depth: usize,
     threads: Threads,
 }
 
@@ -126,7 +130,7 @@ impl PartSearch {
                 self.dense_nanos(stage)? + self.keys_nanos(stage)? + self.multi_nanos(stage);
             nanos += examples::examples_nanos(stage, search_nanos) + self.shaping_nanos(stage);
         }
-        Ok((nanos + self.highlight_nanos())
+        Ok((nanos + self.highlight_nanos() + self.matches_nanos()?)
             .saturating_mul(self.forest.trees.len() as u64)
             .saturating_add(of_filter(self.forest.filter)))
     }
@@ -229,7 +233,13 @@ impl<'a> Attempt<'a> {
             let task = &tasks[at];
             let stage = part.forest.stages.get(task.stage).ok_or_else(format::unfit)?;
             let began = part.forest.explain.as_ref().map(|_| part.resources.clock.now());
-            let reply = Job { attempt: self, part, view, task, stage, threads }.run()?;
+            if task.words.is_some() && task.words != part.forest.words_hash(task) {
+                return Err(Error::unavailable(
+                    "the text index changed during the search; try again",
+                ));
+            }
+            let depth = task.depth.unwrap_or(stage.depth);
+            let reply = Job { attempt: self, part, view, task, stage, depth, threads }.run()?;
             let took =
                 began.map(|began| part.resources.clock.now().saturating_duration_since(began));
             Ok(Reply {
@@ -305,7 +315,9 @@ impl Job<'_> {
                 self.give_keys(&mut rows)?;
                 Ok(Reply { rows, ..Reply::default() })
             }
-            Work::Look | Work::Vectors | Work::Fetch => Err(format::unfit()),
+            Work::Order => self.search(None),
+            Work::Tally | Work::TallyRows => self.tally(),
+            Work::Look | Work::Vectors | Work::Fetch | Work::Tie => Err(format::unfit()),
         }
     }
 
@@ -317,7 +329,8 @@ impl Job<'_> {
             Action::Sparse(..) | Action::Text(..) => self.search_keys(among.as_deref()),
             Action::Multi(query, effort) => self.search_multi(query, *effort, among.as_deref()),
             Action::Formula(formula) => self.score_by(formula),
-            Action::Fuse(_) | Action::Diverse(_) => Ok(Reply::default()),
+            Action::Order(order) => self.order(order, among.as_deref()),
+            Action::Fuse(_) | Action::Diverse(_) | Action::Rerank(_) => Ok(Reply::default()),
         }
     }
 
@@ -363,7 +376,9 @@ impl Job<'_> {
         let rows = self.task.rows.iter().filter_map(|row| Some((row, row.place?)));
         let places = Vec::from_iter(rows.clone().map(|(_, place)| place));
         // Within one view, the inputs have had the same filter.
-        let is_known = self.task.work == Work::Score && Arc::ptr_eq(self.view, &self.part.view);
+        let is_known = self.task.work == Work::Score
+            && !self.stage.inputs.is_empty()
+            && Arc::ptr_eq(self.view, &self.part.view);
         let filter = self.part.filters[self.stage.filter].as_ref().filter(|_| !is_known);
         let passing = filter
             .map(|filter| filter.passing_places(self.view, &places, &self.part.cancel))

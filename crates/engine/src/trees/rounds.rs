@@ -2,10 +2,12 @@
 //! the answer does not depend on how the rows are spread.
 
 mod answer;
+mod depth;
 mod diverse;
 mod examples;
 mod formula;
 mod groups;
+mod page;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,8 +18,8 @@ use vicinal_storage::Bug;
 use vicinal_types::Result;
 use vicinal_types::limits::ROUND_VECTOR_BYTES_MAX;
 
-use super::forest::{Action, Checked, Forest};
-use super::format::{self, Queries, Reply, Row, Task, Terms, Work};
+use super::forest::{Action, Checked, Forest, Role};
+use super::format::{self, Queries, Reply, Row, Tally, Task, Terms, Work};
 use super::fusion::fuse;
 use crate::request::HitGroup;
 use crate::request::trees::{FuseMethod, StageSegment, TreeExplain};
@@ -31,6 +33,8 @@ pub struct Rounds {
     forest: Arc<Forest>,
     /// One for each stage.
     states: Vec<State>,
+    /// For each tree, the factor of the depths that grow.
+    factors: Vec<usize>,
     /// The tasks of the round that is under way.
     asked: Vec<(usize, Work)>,
     beginnings: usize,
@@ -55,12 +59,18 @@ struct State {
     weighed: Option<(Row, Terms)>,
     /// What its examples have become.
     queries: Option<Queries>,
+    /// Whether rows beyond its depth may tie with its last one.
+    has_cut_tie: bool,
+    /// Of a top stage: the counts of the matches, and the works that have been asked for them.
+    tallies: Vec<Tally>,
+    tallied: Vec<Work>,
 }
 
 impl Rounds {
     pub(super) fn new(forest: Arc<Forest>) -> Self {
         let states = forest.stages.iter().map(|stage| State::new(&forest, stage)).collect();
-        Self { forest, states, asked: Vec::new(), beginnings: 1, is_ending: false }
+        let factors = vec![1; forest.trees.len()];
+        Self { forest, states, factors, asked: Vec::new(), beginnings: 1, is_ending: false }
     }
 
     /// The next round, for all parts. None if the search can be [finished](Self::finish).
@@ -68,7 +78,9 @@ impl Rounds {
     /// # Errors
     /// If a part has sent something that is no key of a group, or if examples make no query.
     pub fn ask(&mut self) -> Result<Option<Vec<u8>>> {
-        Ok(self.next_tasks()?.map(|tasks| format::encode(&tasks)))
+        let Some(mut tasks) = self.next_tasks()? else { return Ok(None) };
+        tasks.iter_mut().for_each(|task| task.words = self.forest.words_hash(task));
+        Ok(Some(format::encode(&tasks)))
     }
 
     /// Takes the replies of all parts to that round.
@@ -79,8 +91,8 @@ impl Rounds {
         self.take(replies.iter().map(|bytes| format::decode(bytes)).collect::<Result<_>>()?)
     }
 
-    pub(super) fn next_tasks(&mut self) -> Result<Option<Vec<Task>>> {
-        self.asked.clear();
+    /// Does what needs no part, and notes what the stages wait for.
+    fn note_works(&mut self) -> Result<()> {
         for (at, stage) in Arc::clone(&self.forest).stages.iter().enumerate() {
             if self.states[at].due == Some(Work::Look)
                 && stage.examples.as_ref().is_some_and(|examples| examples.rows().is_empty())
@@ -88,23 +100,36 @@ impl Rounds {
                 self.take_examples(at, Vec::new())?;
             }
             let has_inputs = stage.inputs.iter().all(|input| self.states[*input].due.is_none());
-            if matches!(self.states[at].due, Some(Work::Score | Work::Vectors)) {
+            if matches!(self.states[at].due, Some(Work::Score | Work::Vectors | Work::Order)) {
                 match stage.action {
                     _ if !has_inputs => continue,
+                    Action::Fuse(_) if self.ask_for_ties(stage) => continue,
                     Action::Fuse(method) => {
                         self.keep(at, self.fused(stage, method), Work::Score, 1)
                     }
+                    Action::Rerank(_) => self.keep(at, self.reranked(stage), Work::Score, 1),
                     Action::Dense { .. }
                     | Action::Sparse(..)
                     | Action::Multi(..)
                     | Action::Text(..)
                     | Action::Formula(_)
+                    | Action::Order(_)
                     | Action::Diverse(_) => {}
                 }
             }
             self.asked.extend(self.states[at].due.map(|work| (at, work)));
         }
+        Ok(())
+    }
+
+    pub(super) fn next_tasks(&mut self) -> Result<Option<Vec<Task>>> {
+        self.asked.clear();
+        self.note_works()?;
+        if self.asked.is_empty() && !self.is_ending && self.deepen()? {
+            self.note_works()?;
+        }
         self.put_off_later_works();
+        self.ask_for_tallies();
         if self.asked.is_empty() && !std::mem::replace(&mut self.is_ending, true) {
             let stages = self.forest.stages.iter().enumerate();
             if matches!(self.forest.explain, Some(TreeExplain::Why(_))) {
@@ -147,9 +172,15 @@ impl Rounds {
                 Work::Look => self.take_examples(at, all.rows)?,
                 Work::Vectors => self.diversify(at, all.rows)?,
                 Work::Count => {
-                    (state.statistics, state.due) = (all.statistics, Some(first_work(stage)))
+                    (state.statistics, state.due) =
+                        (all.statistics, first_work(&self.forest, stage))
                 }
-                Work::Find | Work::Score => {
+                Work::Tally | Work::TallyRows => state.tallies.append(&mut all.tallies),
+                Work::Tie => self.add_ties(at, all.rows),
+                Work::Order | Work::Score if stage.is_order() => {
+                    self.take_ordered(at, all.rows, work)
+                }
+                Work::Find | Work::Score | Work::Order => {
                     state.segments = all.segments;
                     self.keep(at, all.rows, work, parts.len());
                 }
@@ -176,7 +207,10 @@ impl Rounds {
             (Work::Judge, Some(TreeExplain::Why(id))) => {
                 vec![Row::new(self.forest.name_of(id), 0.0, None)]
             }
-            (Work::Count | Work::Find | Work::Judge, _) => Vec::new(),
+            (Work::Count | Work::Find | Work::Judge | Work::Order | Work::Tally, _) => Vec::new(),
+            (Work::Tie, _) => self.rows_of_siblings(stage),
+            (Work::TallyRows, _) => self.handed_matches(stage).cloned().collect(),
+            (Work::Score, _) if checked.is_order() => self.rows_to_order(stage),
             (Work::Look, _) => {
                 let names = checked.examples.iter().flat_map(|examples| examples.rows());
                 names.map(|name| Row::new(name.clone(), 0.0, None)).collect()
@@ -192,17 +226,40 @@ impl Rounds {
             }
             (Work::Refill | Work::Fetch, _) => self.hits(stage)?.0.into_iter().cloned().collect(),
         };
-        let (mut now, is_scored) = (None, !matches!(work, Work::Group | Work::Fetch));
+        let (mut now, is_scored) =
+            (None, !matches!(work, Work::Group | Work::Fetch | Work::Tally | Work::TallyRows));
         if is_scored && let Action::Formula(formula) = &checked.action {
             rows = self.with_scores(formula, rows);
             now = formula.written.expression.uses_now().then_some(self.forest.now);
         }
         let queries = state.queries.as_ref().filter(|_| is_scored).cloned();
-        Ok(Task { stage, work, statistics: state.statistics.clone(), rows, now, queries })
+        let mut statistics = &state.statistics;
+        if let Action::Order(order) = &checked.action {
+            statistics = &self.states[checked.inputs[0]].statistics;
+            now = order
+                .written
+                .iter()
+                .any(|key| key.expression.uses_now())
+                .then_some(self.forest.now);
+        }
+        let depth =
+            Some(self.asked_depth(stage, work, rows.len())).filter(|depth| *depth != checked.depth);
+        let work = if work == Work::Tie { Work::Score } else { work };
+        Ok(Task {
+            stage,
+            work,
+            statistics: statistics.clone(),
+            rows,
+            now,
+            queries,
+            depth,
+            words: None,
+        })
     }
 
     /// Keeps the best of the rows that some work has brought from so many parts.
     fn keep(&mut self, at: usize, mut rows: Vec<Row>, work: Work, part_count: usize) {
+        let depth = self.depth(at);
         let (state, stage) = (&mut self.states[at], &self.forest.stages[at]);
         rows.retain(|row| stage.reaches(row.score()));
         rows.sort_unstable_by(|a, b| stage.order(a, b));
@@ -213,7 +270,8 @@ impl Rounds {
             (Some(groups), Work::Find) if part_count > 1 && groups.size > 1 => Some(Work::Refill),
             (Some(_), _) => None,
             (None, _) => {
-                rows.truncate(stage.depth);
+                state.has_cut_tie = depth::cuts_tie(stage, &rows, depth);
+                rows.truncate(depth);
                 None
             }
         };
@@ -253,6 +311,27 @@ impl Rounds {
         Ok((hits, groups))
     }
 
+    fn begin_again(&mut self, tree: usize) {
+        for at in self.forest.trees[tree].clone() {
+            self.states[at] = State::new(&self.forest, &self.forest.stages[at]);
+        }
+    }
+
+    /// The rows of a reranker's input with their new scores.
+    fn reranked(&self, stage: &Checked) -> Vec<Row> {
+        let (input, rows) =
+            (&self.forest.stages[stage.inputs[0]], &self.states[stage.inputs[0]].rows);
+        let scored = |row: &Row| {
+            let score = if let Action::Rerank(Some(scores)) = &stage.action {
+                *scores.get(&row.id)?
+            } else {
+                input.merit(row.score())
+            };
+            Some(Row::new(row.id.clone(), score + 0.0, row.place))
+        };
+        rows.iter().filter_map(scored).collect()
+    }
+
     /// Begins a tree anew if some of its hits were not fetched, or leaves these out.
     fn note_fetched(&mut self, top: usize, fetched: &[Row], may_begin_again: bool) -> Result<()> {
         let (hits, _) = self.hits(top)?;
@@ -260,10 +339,7 @@ impl Rounds {
             return Ok(());
         }
         if may_begin_again {
-            let tree =
-                &self.forest.trees[self.forest.trees.partition_point(|tree| tree.end <= top)];
-            tree.clone()
-                .for_each(|at| self.states[at] = State::new(&self.forest, &self.forest.stages[at]));
+            self.begin_again(self.forest.tree_of(top));
             self.beginnings += usize::from(std::mem::take(&mut self.is_ending));
         } else {
             let there: HashSet<_> = fetched.iter().map(|row| &row.id).collect();
@@ -278,24 +354,30 @@ impl State {
     fn new(forest: &Forest, stage: &Checked) -> Self {
         let statistics = forest.cursor().map(|cursor| cursor.statistics.clone());
         let due = if stage.examples.is_some() {
-            Work::Look
+            Some(Work::Look)
         } else if stage.text().is_some() && statistics.is_none() {
-            Work::Count
+            Some(Work::Count)
         } else {
-            first_work(stage)
+            first_work(forest, stage)
         };
-        Self { due: Some(due), statistics: statistics.unwrap_or_default(), ..Self::default() }
+        Self { due, statistics: statistics.unwrap_or_default(), ..Self::default() }
     }
 }
 
-fn first_work(stage: &Checked) -> Work {
-    if matches!(stage.action, Action::Diverse(_)) {
+fn first_work(forest: &Forest, stage: &Checked) -> Option<Work> {
+    if stage.text().is_some_and(|(_, text)| text.role != Role::Ranks) {
+        return None;
+    }
+    Some(if matches!(stage.action, Action::Diverse(_)) {
         Work::Vectors
+    } else if stage.is_order() && !forest.sources[forest.tree_of(stage.inputs[0])].texts.is_empty()
+    {
+        Work::Order
     } else if stage.inputs.is_empty() {
         Work::Find
     } else {
         Work::Score
-    }
+    })
 }
 
 /// Adds the reply of one part to those of the others.
@@ -306,5 +388,6 @@ fn add(all: &mut Reply, part: usize, mut reply: Reply) {
     all.segments.append(&mut reply.segments);
     all.summands.append(&mut reply.summands);
     all.terms.append(&mut reply.terms);
+    all.tallies.append(&mut reply.tallies);
     (all.nanos, all.passes) = (all.nanos.max(reply.nanos), all.passes.or(reply.passes));
 }

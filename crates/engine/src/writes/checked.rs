@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::num::NonZeroU32;
 use vicinal_filter::RowFilter;
 use vicinal_segment::{RowKeys, RowNames, fixed_keys};
-use vicinal_shard::command::format::{Kind, Part, with_digest};
+use vicinal_shard::command::format::{Kind, Part, PartKind, with_digest};
 use vicinal_shard::command::{self, CheckedRows, CheckedUpdate, Header};
 use vicinal_shard::{Selection, Write, validate};
 use vicinal_types::{CollectionSpec, ColumnId, Error, Ids, Result, Schema, TenantKey, Version};
@@ -22,6 +22,8 @@ pub(super) struct Checked<'a> {
     /// The version that it expects of each row.
     versions: Option<Cow<'a, [Version]>>,
     digest: Option<NonZeroU32>,
+    /// The other rows that an upsert deletes.
+    replaced: Option<&'a RowFilter>,
 }
 
 enum Body<'a> {
@@ -66,7 +68,7 @@ impl<'a> Checked<'a> {
                 Body::Update(Cow::Borrowed(&update.rows), validate::update(schema, update)?)
             }
         };
-        Ok(Self { body, guard, key, versions: None, digest: None })
+        Ok(Self { body, guard, key, versions: None, digest: None, replaced: None })
     }
 
     /// The same write with the versions and the digest that its caller has named.
@@ -84,9 +86,35 @@ impl<'a> Checked<'a> {
     }
 
     /// The same write. With the column of their texts, an update only fills in its vectors.
-    pub(super) fn filling_from(mut self, source: Option<ColumnId>) -> Self {
-        self.guard.extend(source.map(command::source_part));
+    pub(super) fn filling_from(mut self, sources: &[ColumnId]) -> Self {
+        self.guard.extend(sources.iter().copied().map(command::source_part));
         self
+    }
+
+    /// The same upsert, which deletes the other rows that pass a filter.
+    pub(super) fn replacing(
+        mut self,
+        header: &Header,
+        schema: &Schema,
+        filter: Option<&'a RowFilter>,
+    ) -> Result<Self> {
+        self.guard.extend(
+            filter.map(|filter| command::replaced_part(header, schema, filter)).transpose()?,
+        );
+        Ok(Self { replaced: filter, ..self })
+    }
+
+    /// What is left of such an upsert for a shard that gets none of its rows.
+    pub(super) fn only_deleting(&self) -> Option<Self> {
+        let guard =
+            self.guard.iter().filter(|part| part.kind == PartKind::Living).cloned().collect();
+        Some(Self {
+            body: Body::DeleteWhere(self.replaced?),
+            guard,
+            versions: None,
+            replaced: None,
+            ..*self
+        })
     }
 
     /// The names of its rows, which give their slots. A write by filter has none.
@@ -143,7 +171,7 @@ impl<'a> Checked<'a> {
         };
         let taken = |all: &[Version]| places.iter().map(|at| all[*at as usize]).collect();
         let versions = self.versions.as_deref().map(taken);
-        Self { body, guard: self.guard.clone(), key: self.key, versions, digest: self.digest }
+        Self { body, guard: self.guard.clone(), versions, ..*self }
     }
 
     /// Makes the command.
@@ -151,7 +179,7 @@ impl<'a> Checked<'a> {
     /// # Errors
     /// `Invalid` for the filter of a delete or an update.
     pub(super) fn encode(self, header: &Header, schema: &Schema) -> Result<Bytes> {
-        let Self { body, mut guard, versions, digest, key: _ } = self;
+        let Self { body, mut guard, versions, digest, .. } = self;
         guard.extend(versions.map(|versions| command::versions_part(versions.iter().copied())));
         let command = match body {
             Body::Rows(kind, rows) => Ok(command::encode_rows(header, kind, &rows, guard)),

@@ -15,11 +15,11 @@ impl CollectionHandle {
     }
 
     /// Returns the same collection, whose updates by ids fill in vectors. Each brings the texts of the
-    /// column `source` that they were made of. When it is applied, it leaves out the rows that have
+    /// column `source`, and of those of earlier calls, that they were made of. When it is applied, it leaves out the rows that have
     /// another text, or a vector.
     #[must_use]
     pub fn filling_from(mut self, source: ColumnId) -> Self {
-        self.source = Some(source);
+        self.sources.push(source);
         self
     }
 
@@ -62,7 +62,7 @@ impl CollectionHandle {
 
     /// Refuses an update that would leave a row with the vector of its former text.
     pub(super) fn check_texts(&self, schema: &Schema, write: &Write) -> Result<()> {
-        let (Write::Update(update), None) = (write, self.source) else { return Ok(()) };
+        let (Write::Update(update), []) = (write, &self.sources[..]) else { return Ok(()) };
         schema.check_embedded(|column| {
             update.vectors.iter().any(|(id, _)| *id == column)
                 || update.scalars.iter().any(|(id, _)| *id == column)

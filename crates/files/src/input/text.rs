@@ -37,11 +37,15 @@ pub(crate) struct TextRow {
 
 /// The encoding by the byte-order mark, else by the label, else by zero bytes.
 pub(crate) fn encoding(input: &Input, label: Option<&str>) -> Result<&'static Encoding> {
-    let head = input.head(256)?;
+    encoding_of(&input.head(256)?, label)
+}
+
+/// The same, given the first bytes.
+pub(crate) fn encoding_of(head: &[u8], label: Option<&str>) -> Result<&'static Encoding> {
     if matches!(head[..], [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..]) {
         return Err(FileError::new("it is text in UTF-32; save it as UTF-8"));
     }
-    if let Some((marked, _)) = Encoding::for_bom(&head) {
+    if let Some((marked, _)) = Encoding::for_bom(head) {
         return Ok(marked);
     }
     if let Some(label) = label {

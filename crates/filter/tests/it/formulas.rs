@@ -20,6 +20,9 @@ fn checked(text: &str, schema: &Schema) -> Result<Formula, String> {
     Formula::new(&formula, schema, NOW, &SCORES).map_err(|error| error.to_string())
 }
 
+const NULL: f32 = f32::NAN;
+
+#[expect(clippy::cast_possible_truncation, reason = "scores are f32")]
 fn check(text: &str, expected: [f32; 3]) {
     let schema = schema(IdType::Int64);
     let at = |name| ColumnRef::Column(schema.column(name).expect("a column").id);
@@ -42,20 +45,25 @@ fn check(text: &str, expected: [f32; 3]) {
     let formula = checked(text, &schema).unwrap_or_else(|error| panic!("{error}"));
     let found = formula.evaluate(&columns, &scores).expect("all is there");
     assert!(
-        found.iter().map(|of| of.to_bits()).eq(expected.map(f32::to_bits)),
+        found
+            .iter()
+            .map(|of| of
+                .map_or(NULL, |of| of.clamp(f32::MIN.into(), f32::MAX.into()) as f32 + 0.0)
+                .to_bits())
+            .eq(expected.map(f32::to_bits)),
         "{text}: {found:?}"
     );
 }
 
 #[test]
-fn null_spreads_and_ends_as_zero() {
+fn null_spreads() {
     check("score", [0.1, -2.0, 4.0]);
-    check("1 + bm25", [9.0, 0.0, 0.0]);
+    check("1 + bm25", [9.0, NULL, NULL]);
     check("1 + coalesce(bm25, 0)", [9.0, 1.0, 1.0]);
     check("max(score, bm25, int64)", [8.0, 9.0, 4.0]);
     check("if(bm25 is null, 1, 2) + if(int64 < 5, 10, 20)", [12.0, 21.0, 21.0]);
-    check("2 * json_get(json, '$.a')", [6.0, 0.0, 0.0]);
-    check("coalesce(int64, 0.0) / 2 + int64 / 2", [0.0, 8.5, 0.0]);
+    check("2 * json_get(json, '$.a')", [6.0, NULL, NULL]);
+    check("coalesce(int64, 0.0) / 2 + int64 / 2", [0.0, 8.5, NULL]);
 }
 
 #[test]

@@ -76,9 +76,8 @@ impl Oracle<'_> {
     }
 
     /// The number of a formula.
-    pub(crate) fn score(&self, node: &Node) -> f32 {
-        let number = float(&self.value(node)).unwrap_or(0.0);
-        number.clamp(f32::MIN.into(), f32::MAX.into()) as f32
+    pub(crate) fn score(&self, node: &Node) -> Option<f64> {
+        float(&self.value(node))
     }
 
     fn any_item(&self, operands: &[Node]) -> Option<bool> {

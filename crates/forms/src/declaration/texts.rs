@@ -4,6 +4,8 @@ use crate::names::shown;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+use std::collections::BTreeMap;
 use vicinal_api::v1;
 use vicinal_types::limits::{COLUMNS_MAX, TEXT_WEIGHT_MAX};
 
@@ -18,7 +20,7 @@ pub(super) struct TextIndex {
     #[serde(default)]
     #[schemars(with = "String", extend("default" = ""))]
     language: Option<String>,
-    /// `words`, the default, or `code`.
+    /// `words`, the default, `code` or `products`.
     #[serde(default)]
     #[schemars(with = "String", extend("default" = ""))]
     split: Option<String>,
@@ -32,19 +34,117 @@ pub(super) struct TextIndex {
     k1: Option<f32>,
     /// How much a row's length counts. Default: 0.75.
     b: Option<f32>,
+    /// Signs that count as letters, such as `+#`. Left out, this and the following keep their values.
+    symbols: Option<String>,
+    /// A language such as `english`, a list, or both as `{ english: [etc] }`. `[]` is none.
+    #[schemars(with = "Option<StopWordsForms>")]
+    stop_words: Option<Value>,
+    /// Each is a list of words that find each other, or `{ nyc: [new york] }` for one way.
+    #[schemars(with = "Option<Vec<SynonymForms>>")]
+    synonyms: Option<Vec<Value>>,
+}
+
+#[derive(JsonSchema)]
+#[schemars(untagged, inline)]
+#[expect(dead_code, reason = "it stands for a schema")]
+enum StopWordsForms {
+    Language(String),
+    Words(Vec<String>),
+    Both(BTreeMap<String, Vec<String>>),
+}
+
+#[derive(JsonSchema)]
+#[schemars(untagged, inline)]
+#[expect(dead_code, reason = "it stands for a schema")]
+enum SynonymForms {
+    Equal(Vec<String>),
+    OneWay(BTreeMap<String, Vec<String>>),
 }
 
 /// The columns of a text index.
 struct Weighted(Vec<v1::TextColumn>);
 
 impl TextIndex {
-    pub(super) fn message(self) -> v1::TextIndex {
-        let Self { name, columns: Weighted(columns), language, split, accents, positions, k1, b } =
-            self;
+    pub(super) fn message(self) -> Result<v1::TextIndex, String> {
+        let Self {
+            name,
+            columns: Weighted(columns),
+            language,
+            split,
+            accents,
+            positions,
+            k1,
+            b,
+            symbols,
+            ..
+        } = self;
         let [language, split, accents] =
             [language, split, accents].map(|name| name.unwrap_or_default().to_lowercase());
-        v1::TextIndex { name, columns, language, split, accents, positions, k1, b }
+        let wrong = |what| format!("text index `{}` has {what}", shown(&name));
+        let stop_words = self.stop_words.map(stop_words).transpose().map_err(wrong)?;
+        let entries = self.synonyms.map(synonyms).transpose().map_err(wrong)?;
+        let synonyms = entries.map(|entries| v1::Synonyms { entries });
+        Ok(v1::TextIndex {
+            name,
+            columns,
+            language,
+            split,
+            accents,
+            positions,
+            k1,
+            b,
+            symbols,
+            stop_words,
+            synonyms,
+        })
     }
+}
+
+/// One word or a list. YAML reads `4` as a number, and some words as bools, which lose their spelling.
+fn words(given: Value) -> Result<Vec<String>, &'static str> {
+    let word = |word| match word {
+        Value::String(word) => Ok(word),
+        Value::Number(number) if !number.is_f64() => Ok(number.to_string()),
+        Value::Number(_) | Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => {
+            Err("a stop word or a synonym that is no text; put it in quotes")
+        }
+    };
+    if let Value::Array(all) = given {
+        all.into_iter().map(word).collect()
+    } else {
+        Ok(vec![word(given)?])
+    }
+}
+
+fn stop_words(given: Value) -> Result<v1::StopWords, &'static str> {
+    let (language, listed) = match given {
+        Value::String(language) if language.eq_ignore_ascii_case("none") => Default::default(),
+        Value::String(language) => (language, None),
+        Value::Object(both) if both.len() == 1 => both
+            .into_iter()
+            .map(|(language, more)| (language, Some(more)))
+            .next()
+            .unwrap_or_default(),
+        Value::Array(_) => (String::new(), Some(given)),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::Object(_) => {
+            return Err("wrong `stop_words`; write english, [a, the] or { english: [etc] }");
+        }
+    };
+    Ok(v1::StopWords { language, words: listed.map(words).transpose()?.unwrap_or_default() })
+}
+
+fn synonyms(given: Vec<Value>) -> Result<Vec<v1::Synonym>, &'static str> {
+    let mut all = Vec::new();
+    for entry in given {
+        if let Value::Object(ways) = entry {
+            for (word, also) in ways {
+                all.push(v1::Synonym { words: vec![word], also: words(also)? });
+            }
+        } else {
+            all.push(v1::Synonym { words: words(entry)?, also: Vec::new() });
+        }
+    }
+    Ok(all)
 }
 
 impl Weighted {

@@ -52,8 +52,8 @@ pub(super) struct VectorColumn<I> {
 struct Embed {
     /// Its name in the server's configuration.
     model: String,
-    /// The column of strings that is embedded.
-    from: String,
+    /// The column of strings that is embedded, or several.
+    from: Sources,
     /// Its name at its endpoint. Default: that of the configuration.
     #[serde(default)]
     own_name: String,
@@ -61,6 +61,14 @@ struct Embed {
     query_prefix: Option<String>,
     /// Put before the text of a row. Default: that of the configuration.
     row_prefix: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "`from` is a column, or a list like [title, body]")]
+#[schemars(inline)]
+enum Sources {
+    One(String),
+    Several(Vec<String>),
 }
 
 /// The value of `embed`. For `none` it is empty.
@@ -172,7 +180,21 @@ impl<'de> Visitor<'de> for Model {
                 "`model` is empty; `none` in place of its keys takes it away",
             ));
         }
-        Ok(Self(v1::Embedding { model, from, own_name, query_prefix, row_prefix, ..self.0 }))
+        let (from, also_from) = match from {
+            Sources::One(from) => (from, Vec::new()),
+            Sources::Several(all) => {
+                (all.first().cloned().unwrap_or_default(), all.into_iter().skip(1).collect())
+            }
+        };
+        Ok(Self(v1::Embedding {
+            model,
+            from,
+            also_from,
+            own_name,
+            query_prefix,
+            row_prefix,
+            ..self.0
+        }))
     }
 }
 

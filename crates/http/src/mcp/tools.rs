@@ -67,6 +67,11 @@ const SEARCH: &[&str] = &[
     "group_size",
     "min_recall",
     "exact",
+    "total",
+    "facets",
+    "order_by",
+    "snippets",
+    "rerank",
 ];
 
 const TOOLS: [Tool; 12] = [
@@ -119,7 +124,7 @@ const TOOLS: [Tool; 12] = [
         name: "aggregate",
         about: "Groups rows, and computes counts, minimums, maximums, sums and means.",
         work: Work::Read,
-        keys: &["key", "figures", "group_by", "filter", "parameters", "order", "limit"],
+        keys: &["key", "figures", "group_by", "filter", "parameters", "order", "reversed", "limit"],
     },
     Tool {
         name: "tenants",

@@ -9,7 +9,8 @@ use prost::Message as _;
 use schemars::JsonSchema;
 use serde::ser::SerializeMap as _;
 use serde::{Deserialize, Serialize, Serializer};
-use vicinal_api::v1::{self, Function, TimeUnit};
+use vicinal_api::v1::{self, Function};
+use vicinal_forms::{GroupOrder, applied, group_column};
 use vicinal_types::{Result, ScalarType, Schema};
 
 /// The key of a group's row count.
@@ -20,20 +21,14 @@ const ROWS: &str = "count(*)";
 pub(super) struct Aggregate {
     /// Such as `avg(price)`, with `count`, `min`, `max`, `sum` or `avg`. `count(*)` is always there.
     figures: Vec<String>,
-    /// Columns, or units of a timestamp from `second(created)` to `year(created)`.
+    /// Columns, paths such as `meta.brand`, or units of a timestamp from `second(created)` to `year(created)`.
     group_by: Vec<String>,
     /// Which groups come first. Default: `count`, those with the most rows.
-    order: Option<AnyCase<Order>>,
+    order: Option<AnyCase<GroupOrder>>,
+    /// Reverse that order: the fewest rows first, or descending keys. Nulls still come last.
+    reversed: bool,
     /// The most groups to return. Default: 100.
     limit: u32,
-}
-
-#[derive(Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-#[schemars(inline)]
-enum Order {
-    Count,
-    Key,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -70,26 +65,26 @@ impl Serialize for Group<'_> {
 
 pub(super) async fn aggregate(
     asked: Asked,
-    Aggregate { mut figures, group_by, order, limit }: Aggregate,
+    Aggregate { mut figures, group_by, order, reversed, limit }: Aggregate,
     keyed: Keyed,
     filtered: Filtered,
     reading: Reading,
 ) -> Result<Reply> {
     let filter = asked.filter(keyed.key.as_deref(), filtered).await?;
     figures.retain(|text| applied(text) != Some(("COUNT".to_owned(), "*")));
-    let order = order.map(|AnyCase(order)| match order {
-        Order::Count => v1::GroupOrder::Count,
-        Order::Key => v1::GroupOrder::Key,
-    });
     let (database, collection) = asked.names();
     let request = v1::AggregateRequest {
         database,
         collection,
         options: reading.options()?,
         filter,
-        group_by: group_by.iter().map(|text| group_column(text)).collect::<Result<_>>()?,
+        group_by: group_by
+            .iter()
+            .map(|text| group_column(text).map_err(|error| at("group_by", error.message())))
+            .collect::<Result<_>>()?,
         figures: figures.iter().map(|text| figure(text)).collect::<Result<_>>()?,
-        order: order.unwrap_or_default().into(),
+        order: GroupOrder::number(order),
+        reversed,
         limit,
     };
     let answer: v1::AggregateResponse = asked.send(request.clone()).await?;
@@ -108,12 +103,6 @@ pub(super) async fn aggregate(
     Ok(aside(answer.encoded_len(), || Reply::of(&aggregated)))
 }
 
-/// Parts `name(column)`, with the name in capitals.
-fn applied(text: &str) -> Option<(String, &str)> {
-    let (name, column) = text.trim().strip_suffix(')')?.split_once('(')?;
-    Some((name.trim().to_uppercase(), column.trim()))
-}
-
 fn figure(text: &str) -> Result<v1::Figure> {
     let parsed = applied(text).and_then(|(name, column)| {
         let function = Function::from_str_name(&format!("FUNCTION_{name}"))?.into();
@@ -121,17 +110,6 @@ fn figure(text: &str) -> Result<v1::Figure> {
     });
     let way_out = "write `avg(price)`, with count, min, max, sum or avg";
     parsed.ok_or_else(|| at("figures", format!("{:?} is no figure; {way_out}", shown(text))))
-}
-
-fn group_column(text: &str) -> Result<v1::GroupColumn> {
-    let Some((name, column)) = applied(text) else {
-        return Ok(v1::GroupColumn { column: text.trim().to_owned(), time_unit: 0 });
-    };
-    let unit = TimeUnit::from_str_name(&format!("TIME_UNIT_{name}")).ok_or_else(|| {
-        let units = "second, minute, hour, day, week, month, quarter and year";
-        at("group_by", format!("{:?} names no unit of time; there are {units}", shown(text)))
-    })?;
-    Ok(v1::GroupColumn { column: column.to_owned(), time_unit: unit.into() })
 }
 
 fn figure_type(schema: &Schema, figure: &v1::Figure) -> Option<ScalarType> {

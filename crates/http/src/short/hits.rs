@@ -25,8 +25,8 @@ pub(super) struct Showing<'a> {
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct Found<'a> {
-    /// Nearest first.
-    hits: Vec<Hit<'a>>,
+    #[serde(flatten)]
+    hits: Hits<'a>,
     #[serde(flatten)]
     summary: Summary,
     /// With `cursor`: that of the next page, or null after the last.
@@ -44,7 +44,42 @@ pub(super) struct FoundBatch<'a> {
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 struct Hits<'a> {
+    /// Nearest first.
     hits: Vec<Hit<'a>>,
+    /// With `total` or `facets`: all rows that the text finds, and those that a vector hands up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    total: Option<u64>,
+    /// With `total`: whether a stage has handed up as many rows as its `depth` allows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    total_is_bounded: Option<bool>,
+    /// One for each of the request's.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    facets: Vec<FacetCounts<'a>>,
+    /// Set if there are fewer than `k` hits because a stage has reached its `depth`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ended_by_depth: Option<bool>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct FacetCounts<'a> {
+    column: &'a str,
+    values: Vec<FacetValue<'a>>,
+    /// All different values, also those past the limit.
+    value_count: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct FacetValue<'a> {
+    /// Null for a range.
+    #[schemars(with = "AnyValue")]
+    value: Typed<'a>,
+    /// The bound that a range includes, and the one before which it ends. An open end is null.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<AnyValue>>")]
+    range: Option<[Typed<'a>; 2]>,
+    count: u64,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -97,6 +132,9 @@ struct Highlight<'a> {
     item: u32,
     /// The start and the end of each word, in bytes of UTF-8.
     ranges: Vec<(u32, u32)>,
+    /// With `snippets`: the part of the text that the ranges are in.
+    #[serde(skip_serializing_if = "str::is_empty")]
+    snippet: &'a str,
 }
 
 impl<'a> Showing<'a> {
@@ -104,8 +142,8 @@ impl<'a> Showing<'a> {
         Table::new(self.schema, hits.ids.as_ref(), &hits.columns, self.encoding)
     }
 
-    fn hits(self, table: &'a Table<'a>, found: &'a v1::Hits) -> Vec<Hit<'a>> {
-        let kind = single_type(self.schema, self.group_by).unwrap_or(ScalarType::Int64);
+    fn hits(self, table: &'a Table<'a>, found: &'a v1::Hits) -> Hits<'a> {
+        let kind = self.key_type(self.group_by);
         let key = |group: &'a v1::HitGroup| group.key.as_ref().and_then(|key| key.kind.as_ref());
         let mut keys =
             found.groups.iter().flat_map(|of| std::iter::repeat_n(key(of), of.rows as usize));
@@ -124,20 +162,61 @@ impl<'a> Showing<'a> {
             }
         };
         let mut hits: Vec<_> = found.scores.iter().enumerate().map(hit).collect();
-        for v1::Highlight { hit, column, item, starts, ends } in &found.highlights {
+        for v1::Highlight { hit, column, item, starts, ends, snippet } in &found.highlights {
             let ranges = starts.iter().copied().zip(ends.iter().copied()).collect();
-            hits[*hit as usize].highlights.push(Highlight { column, item: *item, ranges });
+            hits[*hit as usize].highlights.push(Highlight { column, item: *item, ranges, snippet });
         }
-        hits
+        let matches = found.matches.as_ref();
+        Hits {
+            hits,
+            total: matches.map(|of| of.total),
+            total_is_bounded: matches.map(|of| of.is_bounded),
+            facets: matches
+                .iter()
+                .flat_map(|of| &of.facets)
+                .map(|facet| self.facet(facet))
+                .collect(),
+            ended_by_depth: found.ended_by_depth.then_some(true),
+        }
+    }
+
+    /// The numbers of a path stay numbers.
+    fn key_type(self, column: &str) -> ScalarType {
+        single_type(self.schema, column).unwrap_or(ScalarType::Float64)
+    }
+
+    fn facet(
+        self,
+        v1::FacetCounts { column, values, value_count }: &'a v1::FacetCounts,
+    ) -> FacetCounts<'a> {
+        let typed = |value: &'a Option<v1::Value>| {
+            Typed(value.as_ref().and_then(|of| of.kind.as_ref()), self.key_type(column))
+        };
+        let value = |v1::FacetValue { value, rows, lower, upper }: &'a v1::FacetValue| FacetValue {
+            value: typed(value),
+            range: value.is_none().then(|| [lower, upper].map(typed)),
+            count: *rows,
+        };
+        FacetCounts {
+            column,
+            values: values.iter().map(value).collect(),
+            value_count: *value_count,
+        }
     }
 
     fn summary(
         self,
-        tables: &[Table<'_>],
+        (tables, hits): (&[Table<'_>], Option<&v1::Hits>),
         (nearer, report): (v1::Nearer, Option<&v1::SearchReport>),
         extent: Extent,
     ) -> Summary {
-        let is_shown = |name: &str| name == self.group_by || tables.iter().any(|of| of.has(name));
+        let facets =
+            hits.and_then(|hits| hits.matches.as_ref()).map_or(&[][..], |matches| &matches.facets);
+        let is_shown = |name: &str| {
+            name == self.group_by
+                || facets.iter().any(|of| of.column == name)
+                || tables.iter().any(|of| of.has(name))
+        };
         Summary {
             nearer: if nearer == v1::Nearer::Lower { "lower" } else { "higher" },
             types: types_of(self.schema, is_shown),
@@ -153,7 +232,11 @@ pub(super) fn found(showing: Showing<'_>, mut answer: v1::SearchResponse) -> Rep
     aside(hits.encoded_len(), || {
         let tables = [showing.table(&hits)];
         let extent = Extent::new(answer.missing_rows.clone(), &answer.read_at);
-        let summary = showing.summary(&tables, (answer.nearer(), answer.report.as_ref()), extent);
+        let summary = showing.summary(
+            (&tables, Some(&hits)),
+            (answer.nearer(), answer.report.as_ref()),
+            extent,
+        );
         let found =
             Found { hits: showing.hits(&tables[0], &hits), summary, next: next_of(&answer.next) };
         Reply::Json { text: to_json(&found).into(), has_vectors: tables[0].has_vectors() }
@@ -165,9 +248,13 @@ pub(super) fn found_batch(showing: Showing<'_>, mut answer: v1::SearchBatchRespo
     aside(answer.encoded_len(), || {
         let tables: Vec<_> = answer.results.iter().map(|hits| showing.table(hits)).collect();
         let extent = Extent::new(answer.missing_rows.clone(), &answer.read_at);
-        let summary = showing.summary(&tables, (answer.nearer(), answer.report.as_ref()), extent);
+        let summary = showing.summary(
+            (&tables, answer.results.first()),
+            (answer.nearer(), answer.report.as_ref()),
+            extent,
+        );
         let results = tables.iter().zip(&answer.results);
-        let results = results.map(|(table, of)| Hits { hits: showing.hits(table, of) }).collect();
+        let results = results.map(|(table, of)| showing.hits(table, of)).collect();
         let text = to_json(&FoundBatch { results, summary }).into();
         Reply::Json { text, has_vectors: tables.iter().any(Table::has_vectors) }
     })

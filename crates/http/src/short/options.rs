@@ -140,12 +140,12 @@ impl Reading {
 }
 
 impl Filtered {
-    /// Returns all parameters, and keeps those that are not the formula's alone.
-    pub(super) fn share_with(&mut self, formula: &str) -> Result<Option<Raw>> {
+    /// Returns all parameters, and keeps those that are not those of other expressions alone.
+    pub(super) fn share_with(&mut self, others: &str) -> Result<Option<Raw>> {
         let Some(all) = self.parameters.take() else { return Ok(None) };
         let mut kept =
             entries(&all, limits::FILTER_TOKENS_MAX).map_err(|of| at("parameters", of))?;
-        let [own, others] = [self.filter.as_deref().unwrap_or_default(), formula]
+        let [own, others] = [self.filter.as_deref().unwrap_or_default(), others]
             .map(|text| BTreeSet::from_iter(parameter_names(text)));
         kept.retain(|(name, _)| own.contains(name.as_ref()) || !others.contains(name.as_ref()));
         self.parameters = Some(to_raw_value(&BTreeMap::from_iter(kept)).expect("it was JSON"));

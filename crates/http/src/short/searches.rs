@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use vicinal_api::v1::{self, query::Kind};
-use vicinal_forms::{Diverse, Fusion, Likeness, Ranking, condition, effort_of};
+use vicinal_forms::{Diverse, Facet, Fusion, Likeness, Ranking, condition, effort_of};
 use vicinal_service::Declared;
 use vicinal_types::{Column, Error, Result, Schema, limits};
 
@@ -91,7 +91,9 @@ pub(super) struct Options {
     all_words: bool,
     /// How many of the different words a row needs. Default: 1.
     min_words: Option<u32>,
-    /// Read `"a phrase"`, `+must`, `-not` and `prefix*` in the text.
+    /// The same as a share, from 0 to 100.
+    min_percent: Option<u32>,
+    /// Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text.
     syntax: bool,
     /// Let words of 5 letters have one typo, and words of 9 letters two.
     typos: bool,
@@ -101,8 +103,12 @@ pub(super) struct Options {
     fuse: Option<AnyCase<Fusion>>,
     /// The weight of the words in that fusion. Default: 1.
     text_weight: Option<f32>,
-    /// The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100.
+    /// The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`.
     depth: u32,
+    /// A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`.
+    rerank: Option<String>,
+    /// The columns that it reads. Default: those of the text index.
+    rerank_columns: Vec<String>,
     /// A number to rank the rows found by, highest first. It may read `score`, columns and
     /// `parameters`; after a fusion also `text_score` and `vector_score`.
     formula: Option<String>,
@@ -117,7 +123,7 @@ pub(super) struct Options {
     inner_radius: Option<f32>,
     /// How many of the nearest rows to skip.
     offset: u32,
-    /// Find `k` groups by this column.
+    /// Find `k` groups by this column, or by a path such as `meta.brand`.
     group_by: String,
     /// The rows of each group. Default: 1.
     group_size: u32,
@@ -125,6 +131,15 @@ pub(super) struct Options {
     allow_cached: bool,
     /// Say where the words stand. It adds the searched texts to `row`.
     highlight: bool,
+    /// Give each highlight a `snippet` of about so many characters, in the place of the whole texts.
+    snippets: u32,
+    /// Count all matches.
+    total: bool,
+    /// Count them by these too.
+    facets: Vec<Facet>,
+    /// Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then
+    /// matches all rows.
+    order_by: Vec<String>,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
@@ -152,16 +167,19 @@ pub(super) struct Analyze {
 impl Options {
     /// Refuses the keys that would have no effect.
     fn check(&self, has_vector: bool, has_text: bool) -> Result<()> {
-        let of_text = self.text_index.is_some() || self.min_words.is_some();
+        let of_text =
+            self.text_index.is_some() || self.min_words.is_some() || self.min_percent.is_some();
         let of_text = of_text || self.all_words || self.syntax || self.typos || self.prefix;
         let of_both = self.fuse.is_some() || self.text_weight.is_some();
         let of_both = of_both || self.depth > 0 && !self.reorders();
         Err(Error::invalid(if !has_text && of_text {
-            "`text_index`, `all_words`, `min_words`, `syntax`, `typos` and `prefix` need a text to search for"
+            "`text_index`, `all_words`, `min_words`, `min_percent`, `syntax`, `typos` and `prefix` need a text to search for"
         } else if !has_vector && !has_text && self.reorders() {
-            "in a tree, `formula` and `diverse` are stages, with the others under their `inputs`"
+            "in a tree, `rerank`, `formula` and `diverse` are stages, with the others under their `inputs`"
         } else if !has_vector && self.vector_column.is_some() && self.diverse.0.is_none() {
             "`vector_column` needs a vector or an id to search for"
+        } else if self.rerank.is_none() && !self.rerank_columns.is_empty() {
+            "`rerank_columns` needs `rerank`"
         } else if of_both && !(has_vector && has_text) {
             "`fuse`, `text_weight` and `depth` need both a text and a vector or an id"
         } else {
@@ -170,12 +188,16 @@ impl Options {
     }
 
     fn reorders(&self) -> bool {
-        self.formula.is_some() || self.diverse.0.is_some()
+        self.formula.is_some() || self.diverse.0.is_some() || self.rerank.is_some()
     }
 
     /// The bytes that each tree of a batch repeats.
     fn repeated_bytes(&self) -> usize {
-        let names = [&self.vector_column, &self.text_index].into_iter().flatten().map(String::len);
+        let names = [&self.vector_column, &self.text_index, &self.rerank]
+            .into_iter()
+            .flatten()
+            .chain(&self.rerank_columns)
+            .map(String::len);
         let diverse = self.diverse.0.iter().map(|how| how.column.len());
         names.chain(diverse).chain(self.expression.iter().map(v1::Filter::encoded_len)).sum()
     }
@@ -187,12 +209,34 @@ impl Options {
         text: Option<String>,
         trees: &mut Trees<'_>,
     ) -> Result<v1::Query> {
-        let Self { min_words, all_words, syntax, typos, prefix, text_weight: weight, .. } = *self;
+        let question = text.as_ref().or(near.and_then(|near| near.about.as_ref()));
+        let rerank = self.rerank.clone().map(|model| {
+            let question = question
+                .cloned()
+                .ok_or_else(|| at("rerank", "it needs `text` or `about` as its question"))?;
+            Result::<_>::Ok(v1::Rerank {
+                question,
+                model,
+                columns: self.rerank_columns.clone(),
+                scored: None,
+            })
+        });
+        let Self {
+            min_words,
+            min_percent,
+            all_words,
+            syntax,
+            typos,
+            prefix,
+            text_weight: weight,
+            ..
+        } = *self;
         let index = self.text_index.clone();
         let words = Stage {
             text,
             index,
             min_words,
+            min_percent,
             all_words,
             syntax,
             typos,
@@ -212,6 +256,7 @@ impl Options {
             sparse: None,
             text: words.text.is_some().then(|| trees.query(&words, "")).transpose()?,
             fuse: self.fuse.unwrap_or_default().0,
+            rerank: rerank.transpose()?,
             formula: self.expression.clone(),
             diverse,
             depth: self.depth,
@@ -226,10 +271,21 @@ impl Options {
         mut filtered: Filtered,
         reading: &Reading,
     ) -> Result<v1::SearchRequest> {
-        if let Some(formula) = &self.formula {
-            let parameters = parameters_of(filtered.share_with(formula)?.as_deref())?;
-            self.expression = Some(condition(formula, &parameters));
+        let others = self.formula.iter().chain(&self.order_by).map(String::as_str);
+        let others = String::from_iter(others.chain(self.facets.iter().filter_map(Facet::filter)));
+        let shared = (!others.is_empty()).then(|| filtered.share_with(&others)).transpose()?;
+        let parameters = parameters_of(shared.flatten().as_deref())?;
+        self.expression = self.formula.as_ref().map(|formula| condition(formula, &parameters));
+        if self.facets.len().max(self.order_by.len()) > limits::FACETS_MAX {
+            return Err(Error::invalid(format!(
+                "a search has at most {} facets, and as many keys in `order_by`",
+                limits::FACETS_MAX
+            )));
         }
+        let facets = self
+            .facets
+            .iter()
+            .map(|facet| facet.message(&parameters).map_err(|error| at("facets", error.message())));
         let (database, collection) = asked.names();
         let effort_kind = effort_of(self.effort, self.min_recall, self.exact)?;
         let filter = asked.filter(self.key.as_deref(), filtered).await?;
@@ -247,6 +303,10 @@ impl Options {
             group_by: self.group_by.clone(),
             group_size: self.group_size,
             highlight: self.highlight,
+            snippet_characters: self.snippets,
+            total: self.total,
+            facets: facets.collect::<Result<_>>()?,
+            order_by: self.order_by.iter().map(|key| condition(key, &parameters)).collect(),
             ..Default::default()
         })
     }
@@ -266,7 +326,10 @@ async fn trees_of(
     let (schema, (mut queries, lookups, mut texts)) = asked.read(read).await?;
     let key = asked.tenant(key).await?.as_ref().map(Tenant::value);
     look_up(asked, lookups, key, request.options.as_ref(), &mut queries).await?;
-    if request.highlight && !request.columns.iter().any(|name| name.starts_with('*')) {
+    if request.highlight
+        && request.snippet_characters == 0
+        && !request.columns.iter().any(|name| name.starts_with('*'))
+    {
         texts.retain(|name| !request.columns.contains(name));
         request.columns.extend(texts);
     }

@@ -22,7 +22,9 @@ pub(super) struct Rows {
 pub(super) struct Upsert {
     /// An existing row is replaced only if it passes this filter.
     condition: Option<String>,
-    /// The values of the `{names}` in the condition.
+    /// The same write deletes the other rows that pass this filter, such as the old chunks of a document.
+    replace: Option<String>,
+    /// The values of the `{names}` in the condition, or in `replace`.
     #[schemars(with = "Parameters")]
     parameters: Option<Raw>,
     /// Skip rows whose ids are new.
@@ -76,6 +78,9 @@ pub(super) struct Inserted {
 pub(super) struct Upserted {
     inserted: u64,
     replaced: u64,
+    /// With `replace`: the other rows that were deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deleted: Option<u64>,
     /// The places in `rows`, from 0, of those that were skipped.
     left_out: Vec<u32>,
     #[serde(flatten)]
@@ -160,11 +165,13 @@ pub(super) async fn insert(asked: Asked, rows: Rows, writing: Writing) -> Result
 pub(super) async fn upsert(
     asked: Asked,
     rows: Rows,
-    Upsert { condition, parameters, existing_only }: Upsert,
+    Upsert { condition, replace, parameters, existing_only }: Upsert,
     Expected { versions }: Expected,
     writing: Writing,
 ) -> Result<Reply> {
-    let condition = filter_of(condition, parameters.as_deref())?;
+    let replaces = replace.is_some();
+    let condition = filter_of(condition, parameters.as_deref().filter(|_| !replaces))?;
+    let replace = filter_of(replace, parameters.as_deref().filter(|_| replaces))?;
     let rows = Some(rows.batch(&asked).await?);
     let ((database, collection), options) = (asked.names(), asked.options(&writing));
     let request = v1::UpsertRequest {
@@ -174,12 +181,14 @@ pub(super) async fn upsert(
         options,
         condition,
         existing_only,
+        replace,
         versions,
     };
-    let v1::UpsertResponse { inserted, replaced, left_out, positions, copies } =
+    let v1::UpsertResponse { inserted, replaced, deleted, left_out, positions, copies } =
         asked.send(request).await?;
     Ok(Reply::of(&Upserted {
         inserted,
+        deleted: replaces.then_some(deleted),
         replaced,
         left_out,
         safety: Acknowledged::new(&positions, copies),

@@ -197,14 +197,10 @@ impl Model {
 
     /// Makes one call, and counts it.
     async fn call(&self, terms: &Terms, texts: &[Numbered]) -> Result<Vec<Vector>, Failure> {
-        let ModelConfig { model, fields, query_fields, row_fields, .. } = &self.config;
-        let mut body = fields.clone();
-        body.extend(if terms.fields == Side::Rows { row_fields } else { query_fields }.clone());
-        body.insert("model".to_owned(), model.as_str().into());
-        body.insert("input".to_owned(), texts.iter().map(|(_, text)| text.as_str()).collect());
-        let (body, (setting, ms)) =
-            (Value::Object(body).to_string().into_bytes(), self.timeout_of(terms.side));
-        let (start, shape) = (Instant::now(), Shape { count: texts.len(), dim: terms.dim });
+        let (body, (setting, ms)) = (self.body(terms, texts), self.timeout_of(terms.side));
+        let ranked_bytes = terms.question.as_ref().map(|_| body.len());
+        let (start, shape) =
+            (Instant::now(), Shape { count: texts.len(), dim: terms.dim, ranked_bytes });
         let answer =
             timeout(Duration::from_millis(ms), self.endpoint.call(body, shape, terms.quoting));
         let late =
@@ -239,6 +235,19 @@ impl Model {
                 .increment(texts.len() as u64);
         }
         Ok(answer.vectors)
+    }
+
+    fn body(&self, terms: &Terms, texts: &[Numbered]) -> Vec<u8> {
+        let ModelConfig { model, fields, query_fields, row_fields, .. } = &self.config;
+        let mut body = fields.clone();
+        body.extend(if terms.fields == Side::Rows { row_fields } else { query_fields }.clone());
+        body.insert("model".to_owned(), model.as_str().into());
+        body.extend(
+            terms.question.as_deref().map(|question| ("query".to_owned(), question.into())),
+        );
+        let name = if terms.question.is_some() { "documents" } else { "input" };
+        body.insert(name.to_owned(), texts.iter().map(|(_, text)| text.as_str()).collect());
+        Value::Object(body).to_string().into_bytes()
     }
 
     /// Halves later calls if a whole minute's quota has not been enough for one of so many texts.

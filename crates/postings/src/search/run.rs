@@ -4,8 +4,8 @@ use super::best::Best;
 use super::candidates::{Candidates, WINDOW_ROWS};
 use super::term::Term;
 use super::{Found, Search};
-use crate::conditions::PhraseTest;
 use crate::format::{LAST, List};
+use crate::phrases::PhraseTest;
 use crate::postings::Postings;
 use crate::reader::{Probed, next_of};
 use crate::score::{Scorer, Summands};
@@ -113,7 +113,7 @@ impl<'a> Run<'a> {
         'rows: for (row, sum) in candidates.rows.iter().zip(&candidates.sums) {
             if *sum >= best.floor && sum.to_bits() != UNTOUCHED.to_bits() {
                 for phrase in &mut self.phrases {
-                    if !phrase.holds(*row, search.cancel)? {
+                    if !phrase.holds(*row)? {
                         continue 'rows;
                     }
                 }

@@ -88,7 +88,8 @@ impl Run<'_> {
     /// k good rows have come by.
     fn prime(&mut self, order: &[usize]) {
         let is_skipping = self.search.way == Way::MaxScore && self.search.is_later.is_none();
-        if !is_skipping || self.terms.iter().any(|term| term.can_lower) {
+        if !is_skipping || !self.phrases.is_empty() || self.terms.iter().any(|term| term.can_lower)
+        {
             return;
         }
         let mut left = self.terms.iter().map(Term::row_count).sum::<usize>() / PRIMED_ONE_IN;

@@ -10,13 +10,12 @@ use vicinal_types::Cancel;
 
 fn with_phrase(postings: &Postings, text: &str, slop: u32) -> Vec<u32> {
     let query = Query::phrase(Analyser::default(), text, slop).unwrap();
-    let phrase = query.required().next().unwrap();
-    postings.rows_with_phrase(phrase, &Cancel::never()).unwrap().iter().collect()
+    postings.rows_matching(&query, 1, &Cancel::never()).unwrap().iter().collect()
 }
 
 fn with_words(postings: &Postings, text: &str, words_min: usize) -> Vec<u32> {
     let query = Query::plain(Analyser::default(), text).unwrap();
-    postings.rows_with_words(&query, words_min, &Cancel::never()).unwrap().iter().collect()
+    postings.rows_matching(&query, words_min, &Cancel::never()).unwrap().iter().collect()
 }
 
 /// Rows whose items are separated by `|`.

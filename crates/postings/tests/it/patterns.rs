@@ -48,7 +48,7 @@ fn a_pattern_scores_like_one_word_in_place_of_all_its_words() {
         };
         let shape =
             ["# \"cdaaaaaaef\"", "+# \"baaaaa\"", "\"# baaaaa\"", "-# \"baaaaa\"", "#"][round % 5];
-        let reading = Reading { has_syntax: true, has_typos: round % 3 > 0, ends_in_prefix: false };
+        let reading = Reading { has_syntax: true, has_typos: round % 3 > 0, ..Reading::default() };
         let query = Query::read(Analyser::default(), &shape.replace('#', &item), reading).unwrap();
         let patterns = Vec::from_iter(query.patterns().map(|(_, pattern)| pattern.forms()));
         // A word cannot be spelled in two ways at once.

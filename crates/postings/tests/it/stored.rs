@@ -53,7 +53,7 @@ fn words_with_a_long_common_start_and_lists_at_the_edges_of_blocks_are_found() {
         assert_eq!(postings.statistics(&query, None).word_rows, [expected]);
         assert!(
             postings
-                .rows_with_words(&query, 1, &Cancel::never())
+                .rows_matching(&query, 1, &Cancel::never())
                 .unwrap()
                 .iter()
                 .eq(0..expected as u32)

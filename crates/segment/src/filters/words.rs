@@ -25,12 +25,12 @@ pub(super) struct Words {
 impl Words {
     pub(super) fn new(schema: &Schema, test: &WordTest) -> Result<Self> {
         let recipe = Recipe::of_text(schema, schema.text_index(&test.index)?)?;
-        let query = match test.wanted {
-            WordsWanted::All | WordsWanted::Any => Query::plain(recipe.analyser, &test.text),
-            WordsWanted::Phrase(slop) => Query::phrase(recipe.analyser, &test.text, slop),
-        };
+        let query = recipe.query(|rules| match test.wanted {
+            WordsWanted::All | WordsWanted::Any => Query::plain(rules, &test.text),
+            WordsWanted::Phrase(slop) => Query::phrase(rules, &test.text, slop),
+        });
         let query = query.map_err(|error| Error::invalid(format!("in the filter, {error}")))?;
-        let words_min = if test.wanted == WordsWanted::Any { 1 } else { usize::MAX };
+        let words_min = if test.wanted == WordsWanted::All { usize::MAX } else { 1 };
         Ok(Self { recipe, query, words_min })
     }
 
@@ -51,17 +51,19 @@ impl Words {
         of: IndexedRows<'_>,
         cancel: &Cancel,
     ) -> Result<Bitmap, EvaluateError> {
+        let unready = |error: Error| {
+            cancel
+                .check()
+                .map_or_else(EvaluateError::from, |()| EvaluateError::Unready(error.to_string()))
+        };
         let made =
-            of.postings((&self.recipe, Asked::Words(&self.query)), cancel).or_else(|error| {
-                cancel.check()?;
-                Err(EvaluateError::Unready(error.to_string()))
-            })?;
+            of.postings((&self.recipe, Asked::Words(&self.query)), cancel).map_err(unready)?;
         let mut all = Bitmap::new(of.rows().len() as usize);
         for slice in &made.slices {
-            let found = match self.query.required().next() {
-                Some(phrase) => slice.postings().rows_with_phrase(phrase, cancel)?,
-                None => slice.postings().rows_with_words(&self.query, self.words_min, cancel)?,
-            };
+            let found = slice
+                .widened(&self.query, cancel)
+                .map_err(|error| unready(self.recipe.unmade(error)))?;
+            let found = found.postings().rows_matching(&self.query, self.words_min, cancel)?;
             all.insert_from(slice.first_row, &found);
         }
         Ok(all)

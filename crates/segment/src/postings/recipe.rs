@@ -1,13 +1,16 @@
 //! How postings are made from the columns of rows.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use arrow_array::ArrayRef;
 use arrow_array::cast::AsArray as _;
 use arrow_buffer::ScalarBuffer;
 use vicinal_postings::{BuildError, Kind, Postings, SparseBuilder, SparseVector, TextBuilder};
-use vicinal_text::{Accents, Analyser, Split};
-use vicinal_types::{Cancel, Column, ColumnId, Error, Result, ScalarType, Schema, TextIndex};
+use vicinal_text::{Analyser, Lexicon, Query, QueryError, Rules};
+use vicinal_types::{
+    Cancel, Column, ColumnId, Error, Result, ScalarType, Schema, TextIndex, WordLists,
+};
 
 use crate::columns::{self, sparse};
 use crate::rows::Rows;
@@ -24,6 +27,7 @@ pub struct Recipe {
     pub name: String,
     /// The rules of a text index.
     pub analyser: Analyser,
+    lists: Arc<WordLists>,
     pub(super) kind: Kind,
     /// With their types and weights.
     columns: Vec<(Column, ScalarType, u8)>,
@@ -63,11 +67,7 @@ impl Recipe {
     /// `Invalid` if this program does not know its language.
     pub fn of_text(schema: &Schema, index: &TextIndex) -> Result<Self> {
         let unknown = |error| Error::invalid(format!("text index `{}`: {error}", index.name));
-        let analyser = Analyser {
-            language: index.language.parse().map_err(unknown)?,
-            split: if index.splits_code { Split::Code } else { Split::Words },
-            accents: if index.keeps_accents { Accents::Keep } else { Accents::Fold },
-        };
+        let analyser = Analyser::of(index).map_err(unknown)?;
         let columns = schema.scalars().filter_map(|(column, scalar, _)| {
             let read = index.columns.iter().find(|of| of.name == column.name)?;
             Some((
@@ -81,6 +81,7 @@ impl Recipe {
             id: index.id,
             name: index.name.clone(),
             analyser,
+            lists: Arc::clone(&index.lists),
             kind,
             columns: columns.collect(),
         })
@@ -94,15 +95,39 @@ impl Recipe {
             id: column.id,
             name: column.name.clone(),
             analyser: Analyser::default(),
+            lists: Arc::default(),
             kind: Kind::Sparse,
             columns,
         }
     }
 
-    /// All of a schema. One in an unknown language is left out, and its searches say so.
+    /// All that searches of a schema use. One in an unknown language is left out, and its searches say so.
     pub fn all(schema: &Schema) -> Vec<Self> {
         let texts = schema.texts().iter().filter_map(|index| Self::of_text(schema, index).ok());
         texts.chain(schema.sparse_columns().map(|column| Self::of_sparse(schema, column))).collect()
+    }
+
+    /// Those that are built to take the place of some.
+    pub fn successors(schema: &Schema) -> impl Iterator<Item = Self> {
+        schema.texts().iter().filter_map(|index| Self::of_text(schema, &index.renewed()?).ok())
+    }
+
+    /// Has `read` make a query by the rules of its text index.
+    ///
+    /// # Errors
+    /// What is wrong with the query.
+    pub fn query(
+        &self,
+        read: impl FnOnce(Rules<'_>) -> Result<Query, QueryError>,
+    ) -> Result<Query, String> {
+        let lexicon =
+            (!self.lists.is_empty()).then(|| Lexicon::of(self.analyser, &self.lists)).transpose();
+        let lexicon = lexicon.map_err(|what| format!("text index `{}` {what}", self.name))?;
+        let columns = &Vec::from_iter(self.columns().map(|column| column.name.as_str()));
+        let has_positions = matches!(self.kind, Kind::Text { has_positions: true, .. });
+        let rules =
+            Rules { analyser: self.analyser, lexicon: lexicon.as_deref(), columns, has_positions };
+        read(rules).map_err(|error| error.to_string())
     }
 
     /// Whether it is that of a sparse column.
@@ -199,7 +224,7 @@ impl Recipe {
             TextBuilder::without_positions(self.analyser)
         };
         for row in rows {
-            builder.push(values.iter().zip(&self.columns).flat_map(|(of, (.., weight))| {
+            builder.push_columns(values.iter().zip(&self.columns).map(|(of, (.., weight))| {
                 Self::texts(&of.array, of.place(row)).map(|text| (text, *weight))
             }));
         }

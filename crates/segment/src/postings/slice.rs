@@ -56,6 +56,9 @@ impl Slice {
 
     /// The same for one query, whose prefixes and typos then count and score like words.
     pub(crate) fn widened(&self, query: &Query, cancel: &Cancel) -> Result<Self, BuildError> {
+        if query.patterns().len() == 0 {
+            return Ok(self.clone());
+        }
         let unions = query.patterns().map(|(key, pattern)| self.union(key, pattern, cancel));
         let postings = self.shared.postings.with_unions(query, unions.collect::<Result<_, _>>()?);
         Ok(Self { widened: Some(Arc::new(postings)), ..self.clone() })

@@ -23,6 +23,7 @@ const LATER: &[(&str, Setting)] = &[
             fingerprint: String::new(),
             model: "mini".into(),
             from: "word".into(),
+            also_from: Vec::new(),
             own_name: "Mini".into(),
             query_prefix: Some("query: ".into()),
             row_prefix: Some(String::new()),

@@ -20,14 +20,7 @@ pub(crate) fn aggregate_in(request: v1::AggregateRequest) -> Result<Aggregate> {
     let group_column =
         |by: v1::GroupColumn| Ok(GroupColumn { column: by.column, unit: unit_in(by.time_unit)? });
     let group_by = request.group_by.into_iter().map(group_column).collect::<Result<_>>()?;
-    let order = match v1::GroupOrder::try_from(request.order) {
-        Ok(v1::GroupOrder::Unspecified | v1::GroupOrder::Count) => GroupOrder::Count,
-        Ok(v1::GroupOrder::Key) => GroupOrder::Key,
-        Err(_) => {
-            let number = request.order;
-            return Err(Error::invalid(format!("{number} is no GroupOrder; use COUNT or KEY")));
-        }
-    };
+    let order = order_in(request.order, request.reversed)?;
     let limit = if request.limit == 0 { GROUPS_DEFAULT } else { request.limit };
     Ok(Aggregate {
         filter: request.filter.map(filter_in).transpose()?,
@@ -39,7 +32,19 @@ pub(crate) fn aggregate_in(request: v1::AggregateRequest) -> Result<Aggregate> {
     })
 }
 
-fn unit_in(number: i32) -> Result<Option<TimeUnit>> {
+pub(super) fn order_in(number: i32, is_reversed: bool) -> Result<GroupOrder> {
+    match (v1::GroupOrder::try_from(number), is_reversed) {
+        (Ok(v1::GroupOrder::Unspecified | v1::GroupOrder::Count), false) => Ok(GroupOrder::Count),
+        (Ok(v1::GroupOrder::Unspecified | v1::GroupOrder::Count), true) => {
+            Ok(GroupOrder::ReversedCount)
+        }
+        (Ok(v1::GroupOrder::Key), false) => Ok(GroupOrder::Key),
+        (Ok(v1::GroupOrder::Key), true) => Ok(GroupOrder::ReversedKey),
+        (Err(_), _) => Err(Error::invalid(format!("{number} is no GroupOrder; use COUNT or KEY"))),
+    }
+}
+
+pub(super) fn unit_in(number: i32) -> Result<Option<TimeUnit>> {
     let unit = v1::TimeUnit::try_from(number)
         .map_err(|_| Error::invalid(format!("{number} is no TimeUnit; use SECOND to YEAR")))?;
     Ok(match unit {

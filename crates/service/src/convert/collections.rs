@@ -6,7 +6,7 @@ use super::multi::{multi_column_in, multi_columns_out};
 use super::scalar_columns::{scalar_column_in, scalar_column_out};
 use super::scaling::{keep_scaling, scaling_in, scaling_out};
 use super::sparse::{sparse_column_in, sparse_columns_out};
-use super::texts::{texts_in, texts_out};
+use super::texts::{keep_lists, texts_in, texts_out};
 use super::tiers::tiering_in;
 use super::vectors::metric_in;
 use std::collections::BTreeMap;
@@ -100,6 +100,7 @@ pub(crate) fn keep_left_out(spec: &mut v1::CollectionSpec, existing: &Collection
     spec.tier = or(spec.tier, v1::Tier::from(existing.tiering.tier).into());
     spec.far_above_bytes.get_or_insert(existing.tiering.far_above_bytes);
     spec.scaling = Some(keep_scaling(spec.scaling.take().unwrap_or_default(), existing));
+    spec.texts.iter_mut().for_each(|texts| keep_lists(texts, &existing.schema));
     spec.texts = spec.texts.take().or_else(|| texts_out(&existing.schema));
     spec.sparse = spec.sparse.take().or_else(|| sparse_columns_out(&existing.schema));
     spec.multi = spec.multi.take().or_else(|| multi_columns_out(&existing.schema));

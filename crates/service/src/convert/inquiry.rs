@@ -1,6 +1,7 @@
 //! One type for `Search`, `SearchBatch` and `Explain`, and one for their answers. Only handlers and
 //! the way to another node know the three pairs of messages.
 
+use super::page::wants_page;
 use super::trees::needs_tree;
 use vicinal_api::v1::{self, query::Kind};
 use vicinal_types::{Error, Result};
@@ -61,6 +62,7 @@ impl Inquiry {
     /// Whether it runs as trees. Only a stage can say how it treats a row.
     pub(crate) fn has_trees(&self) -> bool {
         !self.batch.queries.is_empty()
+            || wants_page(&self.batch)
             || needs_tree(self.batch.vectors.as_ref())
             || self.explain.as_ref().is_some_and(|how| how.why.is_some())
     }
@@ -74,6 +76,7 @@ impl Inquiry {
         let batch = &mut self.batch;
         if self.cursor.is_some()
             && batch.vectors.is_none()
+            && !wants_page(batch)
             && let Some(v1::Query { kind: Some(Kind::Nearest(nearest)), filter, radius, .. }) =
                 batch.queries.pop_if(is_dense)
         {

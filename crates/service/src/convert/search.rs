@@ -4,6 +4,7 @@ use super::explain::explain_in;
 use super::filter::filter_in;
 use super::inquiry::Inquiry;
 use super::options::{effort_in, partial_ok_in};
+use super::page::page_in;
 use super::rows::columns_in;
 use super::trees::{one, tree_explain_in, trees_in, uses_now};
 use super::vectors::{DenseColumn, Parsed};
@@ -34,7 +35,7 @@ impl Asked {
     pub(crate) fn is_reusable(&self) -> bool {
         let Search { partial_ok, filter, cursor, only_groups, .. } = self.common();
         let is_of_now = filter.as_ref().is_some_and(|filter| filter.expression.uses_now())
-            || matches!(self, Self::Trees(search, _) if search.trees.iter().any(uses_now));
+            || matches!(self, Self::Trees(search, _) if uses_now(search));
         !partial_ok && !is_of_now && cursor.is_none() && only_groups.is_empty()
     }
 }
@@ -48,11 +49,12 @@ pub(crate) fn search_in(collection: &Collection, inquiry: Inquiry) -> Result<Ask
         let trees = trees_in(collection, &mut batch)?;
         let trees = if is_batch { trees } else { vec![one(trees)?] };
         let (highlight, round) = (batch.highlight, std::mem::take(&mut batch.round));
+        let page = page_in(&mut batch)?;
         let common = Search {
             cursor,
             ..common_in(*batch, VectorInput::Floats(Vec::new()), Effort::DEFAULT)?
         };
-        return Ok(Asked::Trees(TreeSearch { trees, common, highlight, explain }, round));
+        return Ok(Asked::Trees(TreeSearch { trees, common, highlight, page, explain }, round));
     }
     let explain = explain.as_deref().map(explain_in).transpose()?;
     let target = DenseColumn::of(collection, &batch.vector_column)?;

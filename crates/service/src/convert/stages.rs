@@ -18,7 +18,7 @@ pub(crate) fn trees_out(
     answer: TreeAnswer,
     took: Duration,
 ) -> Result<Found> {
-    let TreeAnswer { found, stages, highlights, reply, .. } = answer;
+    let TreeAnswer { found, stages, highlights, matches, ended_by_depth, reply, .. } = answer;
     let mut found = found_out(collection, found, took)?;
     found.batch.round = reply;
     for (hits, stages) in found.batch.results.iter_mut().zip(stages) {
@@ -26,6 +26,10 @@ pub(crate) fn trees_out(
     }
     for (hits, highlights) in found.batch.results.iter_mut().zip(highlights) {
         hits.highlights = highlights.into_iter().map(highlight_out).collect();
+    }
+    for ((hits, matches), ended) in found.batch.results.iter_mut().zip(matches).zip(ended_by_depth)
+    {
+        (hits.matches, hits.ended_by_depth) = (matches.map(super::page::matches_out), ended);
     }
     Ok(found)
 }
@@ -62,10 +66,10 @@ fn scores_out(StageScores { name, hits }: StageScores) -> v1::StageScores {
     v1::StageScores { name, scores, ranks }
 }
 
-fn highlight_out(Highlight { hit, column, item, bytes }: Highlight) -> v1::Highlight {
+fn highlight_out(Highlight { hit, column, item, bytes, snippet }: Highlight) -> v1::Highlight {
     let (starts, ends) =
         bytes.into_iter().map(|range| (small(range.start), small(range.end))).unzip();
-    v1::Highlight { hit, column, item, starts, ends }
+    v1::Highlight { hit, column, item, starts, ends, snippet }
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "scores are f32")]

@@ -3,7 +3,9 @@
 use vicinal_api::v1;
 use vicinal_api::v1::query::Kind;
 use vicinal_api::v1::vectors::Data;
-use vicinal_engine::{Collection, FuseMethod, Reading, Stage, StageKind, TreeExplain};
+use vicinal_engine::{
+    Collection, FuseMethod, Reading, Rerank, Stage, StageKind, TreeExplain, TreeSearch,
+};
 use vicinal_types::{Effort, ElementType, Error, Result, limits};
 
 use super::examples::recommend_in;
@@ -91,10 +93,17 @@ fn stage_in(collection: &Collection, query: v1::Query, params: v1::SearchParams)
             scope,
             typos,
             prefix,
+            min_percent,
         })) => StageKind::Text {
             index,
             text,
-            reading: Reading { has_syntax: syntax, has_typos: typos, ends_in_prefix: prefix },
+            reading: Reading {
+                has_syntax: syntax,
+                has_typos: typos,
+                ends_in_prefix: prefix,
+                ..Reading::default()
+            },
+            percent_min: min_percent as usize,
             words_min: if all_words { usize::MAX } else { min_words.max(1) as usize },
             scope: scope.map(filter_in).transpose()?,
         },
@@ -106,9 +115,10 @@ fn stage_in(collection: &Collection, query: v1::Query, params: v1::SearchParams)
         Some(Kind::Recommend(asked)) => {
             StageKind::Recommend(Box::new(recommend_in(collection, asked, params)?))
         }
+        Some(Kind::Rerank(rerank)) => StageKind::Rerank(rerank_in(rerank)?),
         None => {
             return Err(Error::invalid(
-                "a stage has no kind that this server knows; set `nearest`, `text`, `recommend`, `fuse`, `formula` or `diverse`",
+                "a stage has no kind that this server knows; set `nearest`, `text`, `recommend`, `fuse`, `formula`, `diverse` or `rerank`",
             ));
         }
     };
@@ -155,6 +165,19 @@ fn nearest_in(
     Ok(vec![StageKind::Dense(target.column.to_owned(), target.parse_rows(vector, 1)?, effort)])
 }
 
+fn rerank_in(v1::Rerank { columns, scored, .. }: v1::Rerank) -> Result<Rerank> {
+    let rows = |hits: v1::Hits| {
+        let (names, max) = (super::names_of(&hits), limits::RERANKED_ROWS_MAX);
+        if names.len() != hits.scores.len() || names.len() > max {
+            return Err(Error::invalid(format!(
+                "`scored` needs one score for each of at most {max} ids"
+            )));
+        }
+        Ok(names.into_iter().map(|name| name.to_name()).zip(hits.scores.iter().copied()).collect())
+    };
+    Ok(Rerank { columns, scored: scored.map(rows).transpose()? })
+}
+
 fn method_in(v1::Fuse { method, rrf_k }: v1::Fuse) -> Result<FuseMethod> {
     match v1::FuseMethod::try_from(method) {
         Ok(v1::FuseMethod::Unspecified | v1::FuseMethod::Rrf) => {
@@ -186,9 +209,14 @@ pub(super) fn one<T>(all: Vec<T>) -> Result<T> {
     Ok(only)
 }
 
-pub(super) fn uses_now(stage: &Stage) -> bool {
+pub(super) fn uses_now(TreeSearch { trees, page, .. }: &TreeSearch) -> bool {
+    let mut filters = page.facets.iter().flat_map(|facet| &facet.filter).chain(&page.order);
+    filters.any(|filter| filter.expression.uses_now()) || trees.iter().any(stage_uses_now)
+}
+
+fn stage_uses_now(stage: &Stage) -> bool {
     let scope = if let StageKind::Text { scope, .. } = &stage.kind { scope.as_ref() } else { None };
     let formula = if let StageKind::Formula(formula) = &stage.kind { Some(formula) } else { None };
     stage.filter.iter().chain(scope).chain(formula).any(|filter| filter.expression.uses_now())
-        || stage.inputs.iter().any(uses_now)
+        || stage.inputs.iter().any(stage_uses_now)
 }

@@ -4,6 +4,7 @@
 
 mod fill;
 mod partial;
+mod rerank;
 mod rows;
 mod searches;
 mod stored;
@@ -11,6 +12,7 @@ mod stored;
 pub(super) use searches::has_texts;
 
 use super::Service;
+use std::borrow::Cow;
 use std::sync::Arc;
 use vicinal_access::Object;
 use vicinal_api::v1;
@@ -57,8 +59,17 @@ impl Service {
             query_prefix: model.config().query_prefix.clone(),
             row_prefix: model.config().row_prefix.clone(),
         };
-        let models = self.models.usable(object).into_iter().map(|model| model_out(model));
-        Ok(v1::ListModelsResponse { models: models.collect() })
+        let [models, rerankers] = [false, true].map(|reranks| {
+            let all = self.models.usable(object).into_iter();
+            all.filter(|model| model.config().is_reranker() == reranks)
+                .map(|model| model_out(model))
+                .collect()
+        });
+        Ok(v1::ListModelsResponse {
+            models,
+            rerankers,
+            feature_level: vicinal_engine::FEATURE_LEVEL,
+        })
     }
 
     /// Fills in what declared columns leave out about their models: own names, prefixes and
@@ -152,6 +163,24 @@ fn circle_of(collection: &CollectionHandle) -> String {
 /// Whether a row is null in a column of an answer.
 fn is_null(nulls: &[u8], row: usize) -> bool {
     nulls.get(row / 8).is_some_and(|bits| bits >> (row % 8) & 1 == 1)
+}
+
+/// The values of some columns of strings in one row of an answer.
+fn values_of(columns: &[v1::ColumnValues], row: usize) -> impl Iterator<Item = Option<&str>> {
+    columns.iter().filter_map(move |column| {
+        let Some(v1::column_values::Values::Strings(texts)) = &column.values else { return None };
+        Some(texts.values.get(row).filter(|_| !is_null(&column.nulls, row)).map(String::as_str))
+    })
+}
+
+/// The text that a model gets for them.
+fn text_of(columns: &[v1::ColumnValues], row: usize) -> Option<Cow<'_, str>> {
+    Embedding::text(values_of(columns, row).flatten())
+}
+
+/// Puts the columns of an answer into the order of their names.
+fn sort_columns(columns: &mut [v1::ColumnValues], names: &[String]) {
+    columns.sort_by_key(|column| names.iter().position(|name| *name == column.name));
 }
 
 /// Gives a declaration what the column has recorded. Under another name, the model must prove to be

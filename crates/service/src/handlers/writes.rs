@@ -24,6 +24,8 @@ struct Place {
     has_slow_check: bool,
     /// The version that it expects of each row, if any.
     versions: Vec<String>,
+    /// The other rows that an upsert deletes.
+    replaced: Option<Box<v1::Filter>>,
     digest: Digest,
 }
 
@@ -40,6 +42,7 @@ impl Place {
             key: None,
             has_slow_check: filter.is_some_and(slow_checks::of_filter),
             versions: Vec::new(),
+            replaced: None,
             digest: digest.filter(filter),
         }
     }
@@ -101,6 +104,9 @@ impl Service {
         let collection =
             convert::keyed(collection.clone(), key)?.writing_until(cancel.cancel().clone());
         let mut collection = collection.expecting(versions).with_digest(place.digest.finish());
+        if let Some(filter) = &place.replaced {
+            collection = collection.replacing(Some(convert::filter_in(v1::Filter::clone(filter))?));
+        }
         if collection.row_rule().is_some() {
             request_id = request_id.map(|id| call.principal().own_request_id(id));
         }
@@ -184,9 +190,13 @@ impl Service {
     ) -> Result<v1::UpsertResponse> {
         let kind = if request.existing_only { "upsert of existing rows" } else { "upsert" };
         let digest = Digest::of(kind, request.options.as_ref()).rows(request.rows.as_ref());
-        let place =
-            Place::new(request.database, request.collection, request.condition.as_ref(), digest)
-                .with(None, request.versions);
+        let kind_and_rows =
+            if request.replace.is_some() { digest.texts(&["replace".to_owned()]) } else { digest };
+        call.note_filter(request.replace.as_ref());
+        let filter = request.replace.as_ref().or(request.condition.as_ref());
+        let place = Place::new(request.database, request.collection, filter, kind_and_rows)
+            .with(None, request.versions);
+        let place = Place { replaced: request.replace.map(Box::new), ..place };
         let (rows, condition) = (request.rows, request.condition);
         let missing = if request.existing_only { Missing::LeaveOut } else { Missing::Insert };
         let outcome = self
@@ -198,6 +208,7 @@ impl Service {
             copies: self.copies_out(outcome.copies),
             inserted: outcome.inserted,
             replaced: outcome.replaced,
+            deleted: outcome.deleted,
             positions: convert::positions_out(outcome.positions),
             left_out: outcome.left_out,
         })

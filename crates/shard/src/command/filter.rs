@@ -44,6 +44,14 @@ pub fn encode_delete_where(
     Ok(encode_write(header.envelope(Kind::DeleteWhere, 0), &parts))
 }
 
+/// Checks and encodes the filter of the other rows that an upsert deletes.
+///
+/// # Errors
+/// `Invalid` with the place in the filter's text.
+pub fn replaced_part(header: &Header, schema: &Schema, filter: &RowFilter) -> Result<Part> {
+    filter_part(header, schema, PartKind::Filter, filter)
+}
+
 /// Encodes a write, with the level that its filters need.
 pub(super) fn encode_write(mut envelope: Envelope, parts: &[Part]) -> Bytes {
     #[derive(Deserialize)]

@@ -54,6 +54,9 @@
 //! Part 15 holds values that an update copies, so that nobody needs the store to apply it. It is a
 //! command of its own: an upsert with part 14 in the place of ids. An empty one says that they are too
 //! many. There may be several.
+//!
+//! With level 16, an upsert may have part 6: it then deletes the other rows that pass. An update may have
+//! several parts 13.
 
 mod additions;
 
@@ -70,7 +73,7 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 pub const VERSION: u16 = 1;
 
 /// The highest feature level that this node can apply. The catalogue decides which may be written.
-pub const FEATURE_LEVEL: u32 = 15;
+pub const FEATURE_LEVEL: u32 = 16;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
@@ -90,6 +93,7 @@ const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [
     [0, 22, 0],
     [0, 23, 0],
     [0, 26, 0],
+    [0, 30, 0],
 ];
 
 const FORMAT: Range<usize> = 0..2;

@@ -1,7 +1,7 @@
 //! Guards: conditions on existing rows that are checked when a write is applied.
 
 use super::Header;
-use super::filter::{decode_part, filter_part};
+use super::filter::{decode_filter, decode_part, filter_part};
 use super::format::{self, CommandError, Envelope, Part, PartKind};
 use crate::write::{Missing, UpsertCondition};
 use bytes::Bytes;
@@ -22,12 +22,14 @@ pub(crate) struct Guard {
     pub(crate) key: Option<TenantKey>,
     /// The version that the row of each id must have.
     pub(crate) versions: Option<Vec<Version>>,
+    /// The other rows that an upsert deletes.
+    pub(crate) replaced: Option<Box<CompiledFilter>>,
 }
 
 impl Guard {
     /// The filters that the guard evaluates.
     pub(crate) fn filters(&self) -> impl Iterator<Item = &CompiledFilter> {
-        self.living.iter().chain(&self.condition).map(|filter| &**filter)
+        self.living.iter().chain(&self.condition).chain(&self.replaced).map(|filter| &**filter)
     }
 }
 
@@ -84,6 +86,9 @@ pub(crate) fn decode_guard(
     Ok(Guard {
         living: filter(PartKind::Living)?,
         condition: filter(PartKind::Condition)?,
+        replaced: find(PartKind::Filter)
+            .map(|_| decode_filter(envelope, parts, schema).map(Box::new))
+            .transpose()?,
         existing_only: find(PartKind::ExistingOnly).is_some(),
         key: find(PartKind::Key).map(super::key::decode_key).transpose()?,
         versions: find(PartKind::Versions)

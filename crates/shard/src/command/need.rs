@@ -41,8 +41,13 @@ impl NeededLevel {
     /// Writes on the condition of a row's version. Updates carry far values from this level on.
     pub const VERSIONS: Self = Self { level: 15, feature: "versions of rows" };
 
+    /// Upserts that delete the other rows of a filter.
+    pub const REPLACING: Self =
+        Self { level: 16, feature: "writes that replace the rows of a filter" };
+
     /// What a write may need only while it is in the log, ascending. A shard records the last of each.
-    pub const OF_LOG: [Self; 3] = [Self::EXTENDED_FILTERS, Self::FILTER_FUNCTIONS, Self::VERSIONS];
+    pub const OF_LOG: [Self; 4] =
+        [Self::EXTENDED_FILTERS, Self::FILTER_FUNCTIONS, Self::VERSIONS, Self::REPLACING];
 
     /// The highest level that a write can need without a record of it in its shard.
     #[expect(clippy::cast_possible_truncation, reason = "the list is short")]

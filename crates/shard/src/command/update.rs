@@ -40,8 +40,8 @@ pub(crate) struct Updated {
     pub(crate) scalars: Vec<(ColumnId, ArrayRef)>,
     /// Whether the rows keep their values in dropped columns. Behind a fence no write reads those.
     pub(crate) copies_dropped: bool,
-    /// If it fills in vectors: the column that they were made of, and the text of each.
-    pub(crate) source: Option<(ColumnId, ArrayRef)>,
+    /// If it fills in vectors: the columns that they were made of, and the values of each.
+    pub(crate) sources: Vec<(ColumnId, ArrayRef)>,
     /// Values that it copies, and that may be in the store.
     pub(crate) carried: Carried,
 }
@@ -139,10 +139,11 @@ pub(crate) fn decode_update(
     let vectors = vectors.map(|(column, kind)| Ok((column.id, given.vectors(column.id, kind)?)));
     let scalars = schema.scalars().filter_map(|(column, scalar, _)| given.scalars(column, scalar));
     let mut scalars: Vec<_> = scalars.chain(given.dropped(schema)).collect::<Result<_, _>>()?;
-    let source = parts.iter().find(|part| part.kind == PartKind::Source).map(|part| {
+    let sources = parts.iter().filter(|part| part.kind == PartKind::Source).map(|part| {
         let at = scalars.iter().position(|(id, _)| *id == part.column && !is_by_filter);
         at.map(|at| scalars.remove(at)).ok_or(CommandError::Wrong("source of vectors"))
     });
+    let sources = sources.collect::<Result<_, _>>()?;
     Ok(Updated {
         rows,
         copies_dropped: true,
@@ -150,7 +151,7 @@ pub(crate) fn decode_update(
         nulls: NullVectors::decode(parts, schema, len)?,
         vectors: vectors.collect::<Result<_, _>>()?,
         scalars,
-        source: source.transpose()?,
+        sources,
         carried: Carried::decode(parts, schema)?,
     })
 }

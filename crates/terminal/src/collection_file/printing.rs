@@ -108,15 +108,43 @@ fn vector_entry(
 }
 
 fn embed_section(embed: &proto::Embedding) -> String {
+    let sources = [std::slice::from_ref(&embed.from), &embed.also_from].concat();
     let keys = [
-        ("model", embed.model.as_str()),
-        ("from", &embed.from),
-        ("own_name", &embed.own_name),
-        ("query_prefix", embed.query_prefix()),
-        ("row_prefix", embed.row_prefix()),
+        ("model", quoted(&embed.model)),
+        ("from", if let [only] = &sources[..] { quoted(only) } else { listed(&sources) }),
+        ("own_name", quoted(&embed.own_name)),
+        ("query_prefix", quoted(embed.query_prefix())),
+        ("row_prefix", quoted(embed.row_prefix())),
     ];
-    let lines = keys.map(|(key, value)| format!("      {key}: {}\n", quoted(value)));
+    let lines = keys.map(|(key, value)| format!("      {key}: {value}\n"));
     format!("    embed:\n{}", lines.concat())
+}
+
+/// JSON is YAML too.
+fn listed(words: &[String]) -> String {
+    serde_json::Value::from(words).to_string()
+}
+
+fn word_lists(index: &proto::TextIndex) -> String {
+    let mut text = String::from_iter(
+        index.symbols.iter().map(|signs| format!("    symbols: {}\n", quoted(signs))),
+    );
+    text.extend(index.stop_words.iter().map(|of| match (of.language.as_str(), &of.words[..]) {
+        ("", words) => format!("    stop_words: {}\n", listed(words)),
+        (language, []) => format!("    stop_words: {language}\n"),
+        (language, words) => format!("    stop_words: {{ {language}: {} }}\n", listed(words)),
+    }));
+    if let Some(all) = &index.synonyms {
+        text += "    synonyms:\n";
+        for proto::Synonym { words, also, .. } in &all.entries {
+            text.extend((words.len() > 1).then(|| format!("      - {}\n", listed(words))));
+            let ways = words.iter().filter(|_| !also.is_empty());
+            text.extend(ways.map(|word| {
+                format!("      - {{ {}: {} }}\n", serde_json::Value::from(&**word), listed(also))
+            }));
+        }
+    }
+    text
 }
 
 fn multi_entry(column: &proto::MultiColumn) -> String {
@@ -151,6 +179,7 @@ fn texts_section(texts: &proto::TextIndexes) -> String {
         text.extend(index.positions.map(|positions| format!("    positions: {positions}\n")));
         text.extend(index.k1.map(|k1| format!("    k1: {k1}\n")));
         text.extend(index.b.map(|b| format!("    b: {b}\n")));
+        text += &word_lists(index);
     }
     if !texts.default_text.is_empty() {
         text += &format!("default_text: {}\n", quoted(&texts.default_text));

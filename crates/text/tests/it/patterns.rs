@@ -9,7 +9,7 @@ use vicinal_text::{Accents, Analyser, Query, QueryError, Reading, Split, Verdict
 /// The letters `s`, `t` and `p` turn on the syntax, typos and a prefix at the end.
 fn read(analyser: Analyser, flags: &str, text: &str) -> Result<Query, QueryError> {
     let [has_syntax, has_typos, ends_in_prefix] = ['s', 't', 'p'].map(|flag| flags.contains(flag));
-    Query::read(analyser, text, Reading { has_syntax, has_typos, ends_in_prefix })
+    Query::read(analyser, text, Reading { has_syntax, has_typos, ends_in_prefix, needs_all: false })
 }
 
 fn marked(analyser: Analyser, (flags, query): (&str, &str), text: &str) -> String {

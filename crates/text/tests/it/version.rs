@@ -1,7 +1,7 @@
 //! Pins the words that stored postings rest on.
 
 use crate::words;
-use vicinal_text::{ANALYSIS_VERSION, Analyser, Language, Split};
+use vicinal_text::{Analyser, Language, Split};
 use xxhash_rust::xxh3::Xxh3;
 
 /// Inflected words, of which every stemmer shortens some.
@@ -12,9 +12,9 @@ const INFLECTED: &str = "والمكتبات المعلمون գրքերով տն
     namuose किताबहरू hemmelighetene کتابها książkami informações copiilor собаками kućama dibuka \
     canciones flickornas புத்தகங்கள் kitaplarımızdan книжками קינדער";
 
-#[test]
-fn other_words_need_a_new_version_of_the_analysis() {
-    let (mut hash, code) = (Xxh3::new(), Analyser { split: Split::Code, ..Analyser::default() });
+fn hash_of(version: u32) -> u64 {
+    let plain = Analyser { version, ..Analyser::default() };
+    let (mut hash, code) = (Xxh3::new(), Analyser { split: Split::Code, ..plain });
     let all: String = ('\0'..=char::MAX).flat_map(|letter| [' ', 'a', letter]).collect();
     code.each_word(&all, &mut |word| {
         if word.text != "a" {
@@ -23,14 +23,16 @@ fn other_words_need_a_new_version_of_the_analysis() {
         }
     });
     for language in Language::all().skip(1) {
-        let analyser = Analyser { language, ..Analyser::default() };
+        let analyser = Analyser { language, ..plain };
         let stems = words(analyser, INFLECTED);
-        assert_ne!(stems, words(Analyser::default(), INFLECTED), "no word of {}", language.name());
+        assert_ne!(stems, words(plain, INFLECTED), "no word of {}", language.name());
         hash.update((analyser.label() + &stems).as_bytes());
     }
-    assert_eq!(
-        (ANALYSIS_VERSION, hash.digest()),
-        (1, 9_183_998_239_125_130_305),
-        "raise the version with the hash"
-    );
+    hash.digest()
+}
+
+#[test]
+fn other_words_need_a_new_version_of_the_analysis() {
+    let all = Vec::from_iter((1..=Analyser::default().version).map(hash_of));
+    assert_eq!(all, [9_183_998_239_125_130_305, 0], "raise the version, and add its hash");
 }

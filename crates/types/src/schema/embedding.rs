@@ -1,9 +1,11 @@
 //! Vector columns that get their vectors from a model.
 
 use super::{Column, ColumnType, Schema, check_name};
-use crate::limits::{MODEL_TEXT_BYTES_MAX, NAME_BYTES_MAX};
+use crate::limits::{MODEL_TEXT_BYTES_MAX, NAME_BYTES_MAX, TEXTS_MAX};
 use crate::{ColumnId, ElementType, Error, Result, ScalarType};
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// The model of a vector column. It holds no address: only a node's configuration does.
@@ -13,6 +15,9 @@ pub struct Embedding {
     pub model: String,
     /// The column of the texts.
     pub from: String,
+    /// Further columns, whose values follow in a row's text.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub also_from: Vec<String>,
     /// Its name at its endpoint. A node whose configuration gives another one does not embed.
     pub own_name: String,
     /// Put before the text of a search.
@@ -29,15 +34,31 @@ pub struct Embedding {
 impl Embedding {
     /// Whether both give every row the same vector.
     pub fn embeds_rows_like(&self, other: &Self) -> bool {
-        (&self.from, &self.own_name, &self.row_prefix)
-            == (&other.from, &other.own_name, &other.row_prefix)
+        self.sources().eq(other.sources())
+            && (&self.own_name, &self.row_prefix) == (&other.own_name, &other.row_prefix)
+    }
+
+    /// The columns of the texts.
+    pub fn sources(&self) -> impl Iterator<Item = &str> + Clone {
+        [&self.from].into_iter().chain(&self.also_from).map(String::as_str)
+    }
+
+    /// Their names for a message.
+    pub fn named_sources(&self) -> String {
+        format!("`{}`", Vec::from_iter(self.sources()).join("`, `"))
+    }
+
+    /// The text that a model gets for the values of a row. None if all are blank.
+    pub fn text<'a>(values: impl IntoIterator<Item = &'a str>) -> Option<Cow<'a, str>> {
+        let values = values.into_iter().filter(|value| !value.trim().is_empty());
+        values.map(Cow::Borrowed).reduce(|text, next| text + "\n\n" + next)
     }
 }
 
 impl fmt::Display for Embedding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { model, from, own_name, query_prefix, row_prefix, fingerprint: _ } = self;
-        write!(f, "`{from}` by {model} ({own_name})")?;
+        let Self { model, own_name, query_prefix, row_prefix, .. } = self;
+        write!(f, "{} by {model} ({own_name})", self.named_sources())?;
         for (name, prefix) in [("query_prefix", query_prefix), ("row_prefix", row_prefix)] {
             if !prefix.is_empty() {
                 write!(f, ", {name} {prefix:?}")?;
@@ -89,14 +110,15 @@ impl Schema {
     /// [`Unavailable`](crate::ErrorKind::Unavailable), since only a write that has met a change of
     /// the declaration gets this far.
     pub fn check_embedded(&self, is_set: impl Fn(ColumnId) -> bool) -> Result<()> {
-        let has_text = |embed: &Embedding| self.column(&embed.from).is_some_and(|of| is_set(of.id));
+        let has_text = |embed: &Embedding| {
+            embed.sources().filter_map(|name| self.column(name)).any(|of| is_set(of.id))
+        };
         match self.embeddings().find(|(column, embed)| has_text(embed) && !is_set(column.id)) {
             None => Ok(()),
-            Some((Column { name, .. }, Embedding { from, .. })) => {
-                Err(Error::unavailable(format!(
-                    "column `{name}` is now embedded from `{from}`, and the update lacks its vectors; try again"
-                )))
-            }
+            Some((Column { name, .. }, embed)) => Err(Error::unavailable(format!(
+                "column `{name}` is now embedded from {}, and the update lacks its vectors; try again",
+                embed.named_sources()
+            ))),
         }
     }
 
@@ -105,7 +127,7 @@ impl Schema {
     }
 
     fn check_embedding(&self, column: &Column, embed: &Embedding) -> Result<()> {
-        let Embedding { model, from, own_name, query_prefix, row_prefix, fingerprint } = embed;
+        let Embedding { model, own_name, query_prefix, row_prefix, fingerprint, .. } = embed;
         let wrong = |reason: String| {
             Err(Error::invalid(format!("`embed` of column `{}` {reason}", column.name)))
         };
@@ -117,7 +139,11 @@ impl Schema {
         let is_text =
             |of: &&Column| matches!(of.kind, ColumnType::Scalar { scalar: ScalarType::String, .. });
         let texts = Vec::from_iter(self.columns.iter().filter(is_text).map(|of| of.name.as_str()));
-        if !texts.contains(&from.as_str()) {
+        let sources = embed.sources().count();
+        if sources > TEXTS_MAX || BTreeSet::from_iter(embed.sources()).len() < sources {
+            return wrong(format!("is from a column twice, or from more than {TEXTS_MAX}"));
+        }
+        if let Some(from) = embed.sources().find(|from| !texts.contains(from)) {
             let from: String = from.chars().take(NAME_BYTES_MAX).collect();
             let known = if texts.is_empty() {
                 "none".to_owned()

@@ -29,6 +29,13 @@ impl Schema {
         &self.texts
     }
 
+    /// The same schema, whose text indexes all have the first analysis.
+    #[must_use]
+    pub fn with_first_analysis(mut self) -> Self {
+        self.texts.iter_mut().for_each(|index| (index.analysis, index.successor) = (1, None));
+        self
+    }
+
     /// The columns of sparse vectors.
     pub fn sparse_columns(&self) -> impl Iterator<Item = &Column> {
         self.columns.iter().filter(|column| column.sparse.is_some())

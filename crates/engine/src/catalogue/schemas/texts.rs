@@ -1,7 +1,8 @@
 //! Adding, changing and dropping text indexes.
 
 use serde::{Deserialize, Serialize};
-use vicinal_types::{ColumnId, Error, Result, Schema, TextIndex};
+use std::sync::Arc;
+use vicinal_types::{ColumnId, Error, Result, Schema, TextIndex, WordLists};
 
 use crate::request::Change;
 
@@ -43,9 +44,15 @@ pub(super) fn declared(
 ) -> Result<Vec<TextIndex>> {
     let declare = |(index, id): (&TextIndex, _)| match named(from, &index.name) {
         None => Ok(TextIndex { id, ..index.clone() }),
-        Some(known) if known.has_words_of(index) => Ok(TextIndex { id: known.id, ..index.clone() }),
+        Some(known) if known.has_words_of(index) => Ok(TextIndex {
+            id: known.id,
+            analysis: known.analysis,
+            successor: known.successor,
+            lists: Arc::new(WordLists::clone(&index.lists)),
+            ..index.clone()
+        }),
         Some(known) => Err(Error::invalid(format!(
-            "text index `{}` ({known}) can change only its k1 and b; declare the new one under another name, and make it `default_text`",
+            "text index `{}` ({known}) can change only its k1 and b, stop words and synonyms; declare the new one under another name, and make it `default_text`",
             known.name
         ))),
     };
@@ -65,6 +72,9 @@ pub(super) fn changes(from: &Schema, to: &Schema) -> Vec<Change> {
         if let [Some(was), Some(is)] = both {
             compare(format!("texts.{name}.k1"), [was, is].map(|of| Some(of.k1.to_string())));
             compare(format!("texts.{name}.b"), [was, is].map(|of| Some(of.b.to_string())));
+            let [from, mut to] = [was, is].map(|of| of.lists.to_string());
+            to += if from == to && was.lists != is.lists { ", with other words" } else { "" };
+            compare(format!("texts.{name}.words"), [Some(from), Some(to)]);
         } else {
             compare(format!("texts.{name}"), both.map(|index| index.map(ToString::to_string)));
         }

@@ -6,7 +6,9 @@
 
 use super::{CatalogueCommand, ClusterCommand};
 use crate::catalogue::access::{has_extended_rule, has_rule_with_functions, writes_note};
+use crate::catalogue::declaration::has_text_settings;
 use crate::catalogue::schemas::ColumnDrops;
+use crate::catalogue::schemas::texts::TextChange;
 use vicinal_shard::command::NeededLevel;
 use vicinal_types::{
     ArrayItem, CollectionSpec, Column, ColumnIndex, ColumnType, ElementType, IndexCodes,
@@ -53,6 +55,10 @@ const DATABASES: NeededLevel =
     NeededLevel { level: 13, feature: "commands that create or drop a database" };
 const RENAMING: NeededLevel = NeededLevel { level: 13, feature: "new names for collections" };
 const FINGERPRINTS: NeededLevel = NeededLevel { level: 15, feature: "fingerprints of models" };
+pub(super) const TEXT_SETTINGS: NeededLevel = NeededLevel {
+    level: 16,
+    feature: "synonyms, stop words, symbols, `split: products` and models of several columns",
+};
 pub(super) const LEVELS: NeededLevel = NeededLevel { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
@@ -87,6 +93,12 @@ impl CatalogueCommand {
             | Self::DropAlias { database: _, alias: _ } => FIRST,
             Self::Access { version: _, edits } if writes_note(edits) => NOTES,
             Self::Access { version: _, edits: _ } => ACCESS,
+            Self::ChangeText { change: TextChange::Add(index), .. }
+                if index.has_later_settings() =>
+            {
+                TEXT_SETTINGS
+            }
+            Self::RenewTexts { collection: _, step: _ } => TEXT_SETTINGS,
             Self::ChangeText { database: _, collection: _, change: _ } => POSTINGS,
             Self::Fingerprint { collection: _, column: _, text: _ } => FINGERPRINTS,
             Self::HoldLevel { level: _, of_rows: _ } => LEVELS,
@@ -141,6 +153,7 @@ pub(super) fn of_declaration(spec: &CollectionSpec) -> NeededLevel {
         .max(of_scaling)
         .max(of_copies)
         .max(of_tiers)
+        .max(if has_text_settings(schema) { TEXT_SETTINGS } else { FIRST })
         .max(if schema.texts().is_empty() { FIRST } else { POSTINGS });
     columns.chain(indexes.values().map(of_index)).fold(own, NeededLevel::max)
 }
@@ -161,7 +174,9 @@ fn of_column(
     }: &Column,
 ) -> NeededLevel {
     let VectorOptions { nullable, is_default, any_metric } = *vector;
-    let of_options = if embed.is_some() {
+    let of_options = if embed.as_ref().is_some_and(|embed| !embed.also_from.is_empty()) {
+        TEXT_SETTINGS
+    } else if embed.is_some() {
         MODELS
     } else if any_metric {
         ANY_METRIC

@@ -3,8 +3,8 @@
 //! Each column numbers its values. With two columns, a group is a pair of such numbers. With more,
 //! it is a pair of the group of the preceding columns and a number from the last column.
 
-use super::GroupColumn;
-use super::keys::{self, KeyColumn};
+use super::keys::KeyColumn;
+use crate::request::groups::{GroupColumn, GroupOrder};
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use vicinal_segment::{GroupTexts, Rows};
@@ -37,7 +37,8 @@ impl<'a> Groups<'a> {
                 "{count} columns to group by are more than the limit of {max}"
             )));
         }
-        let columns = by.iter().map(|key| KeyColumn::new(schema, key)).collect::<Result<_>>()?;
+        let columns =
+            by.iter().map(|key| KeyColumn::new(schema, key, &[])).collect::<Result<_>>()?;
         let joined = by.iter().skip(1).map(|_| Joined::default()).collect();
         Ok(Self { columns, joined, numbers: Vec::new() })
     }
@@ -79,11 +80,11 @@ impl<'a> Groups<'a> {
     }
 
     /// Compares two groups by the first key that differs. Nulls come last.
-    pub(super) fn compare(&self, a: usize, b: usize) -> Ordering {
+    pub(super) fn compare(&self, by: GroupOrder, a: usize, b: usize) -> Ordering {
         let (of_a, of_b) = (self.numbers_of(a), self.numbers_of(b));
         let orders = self.columns.iter().zip(of_a.into_iter().zip(of_b));
         let order = |(column, (a, b)): (&KeyColumn<'_>, (u32, u32))| {
-            keys::compare(column.value(a), column.value(b))
+            by.of_keys(column.value(a), column.value(b))
         };
         orders.map(order).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
     }

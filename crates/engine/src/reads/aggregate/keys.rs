@@ -1,21 +1,26 @@
 //! Assigns a number to each distinct value of a column.
 
-use super::GroupColumn;
-use super::tally::{ints, texts};
+use super::BATCH_ROWS;
+use super::tally::{floats, ints, texts};
 use crate::paging::scalar_column::{Scalar, check_key};
+use crate::request::groups::{GroupColumn, GroupOrder};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};
-use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::ops::Range;
-use vicinal_filter::TimeUnit;
-use vicinal_segment::{GroupTexts, Rows};
-use vicinal_types::{ArrayItem, Error, Result, ScalarType, ScalarValue, Schema, limits};
+use vicinal_filter::{JsonKey, JsonPath, TimeUnit};
+use vicinal_segment::{GroupTexts, Labels, Rows};
+use vicinal_types::{ArrayItem, Cancel, Error, Result, ScalarType, ScalarValue, Schema, limits};
 
 /// The distinct values found so far in a column, numbered in order of appearance.
-pub(super) struct KeyColumn<'a> {
+pub(crate) struct KeyColumn<'a> {
     by: Scalar<'a>,
+    path: Option<JsonPath>,
     unit: Option<TimeUnit>,
+    /// With these, a number stands for its range: the count of the bounds that it reaches.
+    bounds: &'a [ScalarValue],
+    /// The bools and fractions of JSON, by their bits.
+    of_others: HashMap<(bool, u64), u32>,
     /// Bools, integers and timestamps.
     of_ints: HashMap<i64, u32>,
     of_texts: HashMap<String, u32>,
@@ -29,14 +34,33 @@ pub(super) struct KeyColumn<'a> {
 impl<'a> KeyColumn<'a> {
     /// # Errors
     /// `Invalid` if the column's values cannot be group keys.
-    pub(super) fn new(schema: &'a Schema, key: &GroupColumn) -> Result<Self> {
-        let (by, unit) = (Scalar::named(schema, &key.column)?, key.unit);
+    pub(crate) fn new(
+        schema: &'a Schema,
+        key: &GroupColumn,
+        bounds: &'a [ScalarValue],
+    ) -> Result<Self> {
+        use ScalarType::{Bool, Json, String};
+        let ((by, path), unit) = (Scalar::or_path(schema, &key.column)?, key.unit);
         // A row with an array belongs to the group of each item.
         let item = by.scalar.item().map_or(by.scalar, ArrayItem::scalar);
-        check_key(Scalar { scalar: item, ..by }, unit)?;
+        let name = &key.column;
+        if unit.is_some() && (path.is_some() || !bounds.is_empty()) {
+            return Err(Error::invalid(format!(
+                "`{name}`: a time unit goes with no path and no bounds"
+            )));
+        } else if path.is_none() && bounds.is_empty() {
+            check_key(Scalar { scalar: item, ..by }, unit)?;
+        } else if path.is_none() && matches!(item, Bool | String | Json) {
+            return Err(Error::invalid(format!(
+                "column `{name}` holds {item} values; ranges are those of numbers and timestamps"
+            )));
+        }
         Ok(Self {
             by,
+            path,
             unit,
+            bounds,
+            of_others: HashMap::new(),
             of_ints: HashMap::new(),
             of_texts: HashMap::new(),
             of_null: None,
@@ -44,6 +68,47 @@ impl<'a> KeyColumn<'a> {
             bytes: 0,
             values: Vec::new(),
         })
+    }
+
+    /// The column.
+    pub(crate) fn column(&self) -> Scalar<'a> {
+        self.by
+    }
+
+    /// The values of some rows of a block, which count from 0 in them. The values ascend.
+    ///
+    /// # Errors
+    /// `Invalid` if they exceed the count or byte limit.
+    pub(crate) fn labels(
+        mut self,
+        rows: &Rows,
+        mut asked: impl Iterator<Item = u32>,
+        held: &GroupTexts,
+        cancel: &Cancel,
+    ) -> Result<Labels> {
+        let (mut labels, mut numbers) = (Labels::default(), Vec::new());
+        let short = |number: usize| u16::try_from(number).expect("there are at most 65,536 values");
+        while let batch @ [_, ..] = &Vec::from_iter(asked.by_ref().take(BATCH_ROWS))[..] {
+            cancel.check()?;
+            if let Some(members) = self.assign(rows, batch, held, &mut numbers)? {
+                let start =
+                    |row| labels.numbers.len() + members.partition_point(|member| *member < row);
+                labels.starts.pop();
+                labels.starts.extend(
+                    (0..)
+                        .take(batch.len() + 1)
+                        .map(|row| u32::try_from(start(row)).expect("a column has fewer items")),
+                );
+            }
+            labels.numbers.extend(numbers.iter().map(|number| short(*number as usize)));
+        }
+        let mut keys = Vec::from_iter(self.keys.into_iter().enumerate());
+        keys.sort_unstable_by(|a, b| GroupOrder::Key.of_keys(a.1.as_ref(), b.1.as_ref()));
+        let mut places = vec![0; keys.len()];
+        keys.iter().enumerate().for_each(|(place, (number, _))| places[*number] = short(place));
+        labels.numbers.iter_mut().for_each(|number| *number = places[usize::from(*number)]);
+        // Copies lie in memory in the order in which they are compared.
+        Ok(Labels { values: keys.iter().map(|(_, key)| key.clone()).collect(), ..labels })
     }
 
     /// The column's name.
@@ -81,6 +146,20 @@ impl<'a> KeyColumn<'a> {
     ) -> Result<Option<Vec<u32>>> {
         out.clear();
         let (array, places) = self.by.values(rows, batch);
+        if let Some(path) = self.path.clone() {
+            let mut members = Vec::with_capacity(places.len());
+            for (row, document) in (0..).zip(texts(&array, &places)) {
+                let keys =
+                    document.map_or_else(|| vec![JsonKey::Null], |document| path.keys(document));
+                let mut own =
+                    keys.into_iter().map(|key| self.json(key, held)).collect::<Result<Vec<_>>>()?;
+                own.sort_unstable();
+                own.dedup();
+                members.extend(own.iter().map(|_| row));
+                out.extend(own);
+            }
+            return Ok(Some(members));
+        }
         match self.by.scalar.item() {
             None => {
                 self.number(self.by.scalar, &array, &places, held, out)?;
@@ -149,6 +228,30 @@ impl<'a> KeyColumn<'a> {
             }
             return Ok(());
         }
+        if matches!(scalar, ScalarType::Float32 | ScalarType::Float64) {
+            let mut values = Vec::new();
+            floats(scalar, array, places, &mut values);
+            // A bound of 0.7 means the f32 that 0.7 is stored as.
+            #[expect(clippy::cast_possible_truncation, reason = "as a write does")]
+            let stored = |bound: &ScalarValue| match bound {
+                ScalarValue::Float(bound) if scalar == ScalarType::Float32 => {
+                    ScalarValue::Float(f64::from(*bound as f32))
+                }
+                other @ (ScalarValue::Bool(_)
+                | ScalarValue::Int(_)
+                | ScalarValue::Float(_)
+                | ScalarValue::Text(_)
+                | ScalarValue::Array(_)) => other.clone(),
+            };
+            let bounds = Vec::from_iter(self.bounds.iter().map(stored));
+            for value in values {
+                out.push(match value.filter(|value| !value.is_nan()) {
+                    None => self.null()?,
+                    Some(value) => self.range(&bounds, &ScalarValue::Float(value))?,
+                });
+            }
+            return Ok(());
+        }
         let mut values = std::mem::take(&mut self.values);
         ints(scalar, array, places, &mut values);
         debug_assert_eq!(values.len(), places.len(), "{}", array.data_type());
@@ -159,12 +262,37 @@ impl<'a> KeyColumn<'a> {
             };
             let group = match value {
                 None => self.null()?,
-                Some(value) => self.int(value, scalar)?,
+                Some(value) if self.bounds.is_empty() => self.int(value, scalar)?,
+                Some(value) => self.range(self.bounds, &ScalarValue::Int(value))?,
             };
             out.push(group);
         }
         self.values = values;
         Ok(())
+    }
+
+    fn json(&mut self, key: JsonKey<'_>, held: &GroupTexts) -> Result<u32> {
+        let (bits, key) = match (key, self.bounds) {
+            (JsonKey::Int(value), []) => return self.int(value, ScalarType::Int64),
+            (JsonKey::Text(text), []) => return self.text(&text, held),
+            (JsonKey::Bool(value), []) => ((true, value.into()), ScalarValue::Bool(value)),
+            (JsonKey::Float(value), []) => ((false, value.to_bits()), ScalarValue::Float(value)),
+            (JsonKey::Int(value), bounds) => return self.range(bounds, &ScalarValue::Int(value)),
+            (JsonKey::Float(value), bounds) => {
+                return self.range(bounds, &ScalarValue::Float(value));
+            }
+            (JsonKey::Null | JsonKey::Text(_) | JsonKey::Bool(_), _) => return self.null(),
+        };
+        if let Some(&group) = self.of_others.get(&bits) {
+            return Ok(group);
+        }
+        self.add(Some(key)).inspect(|group| _ = self.of_others.insert(bits, *group))
+    }
+
+    fn range(&mut self, bounds: &[ScalarValue], value: &ScalarValue) -> Result<u32> {
+        let reached = bounds
+            .partition_point(|bound| GroupOrder::Key.of_keys(Some(bound), Some(value)).is_le());
+        self.int(i64::try_from(reached).expect("bounds are few"), ScalarType::Int64)
     }
 
     fn null(&mut self) -> Result<u32> {
@@ -211,18 +339,5 @@ impl<'a> KeyColumn<'a> {
         }
         self.keys.push(key);
         u32::try_from(count).map_err(|_| Error::internal("group numbers have 32 bits"))
-    }
-}
-
-/// Compares two keys of one column. Nulls come last.
-pub(super) fn compare(a: Option<&ScalarValue>, b: Option<&ScalarValue>) -> Ordering {
-    match (a, b) {
-        (None, None) => Ordering::Equal,
-        (None, Some(_)) => Ordering::Greater,
-        (Some(_), None) => Ordering::Less,
-        (Some(ScalarValue::Bool(a)), Some(ScalarValue::Bool(b))) => a.cmp(b),
-        (Some(ScalarValue::Int(a)), Some(ScalarValue::Int(b))) => a.cmp(b),
-        (Some(ScalarValue::Text(a)), Some(ScalarValue::Text(b))) => a.cmp(b),
-        (Some(a), Some(b)) => unreachable!("{a} and {b} are no keys of one column"),
     }
 }

@@ -357,7 +357,12 @@ pub(super) fn ints(
 }
 
 /// Values of floats.
-fn floats(scalar: ScalarType, array: &ArrayRef, places: &[u32], out: &mut Vec<Option<f64>>) {
+pub(super) fn floats(
+    scalar: ScalarType,
+    array: &ArrayRef,
+    places: &[u32],
+    out: &mut Vec<Option<f64>>,
+) {
     out.clear();
     match scalar {
         ScalarType::Float32 => primitives::<Float32Type, _>(array, places, out),

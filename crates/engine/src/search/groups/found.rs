@@ -3,6 +3,7 @@
 use super::{Among, Grouping};
 use crate::request::HitGroup;
 use crate::search::ranking::{GroupKey, Groups};
+use std::collections::HashSet;
 use vicinal_filter::RowFilter;
 use vicinal_segment::{Candidate, GroupTexts, View, by_distance, source};
 use vicinal_types::{Result, limits};
@@ -13,6 +14,8 @@ use vicinal_types::{Result, limits};
 /// closed, only the wanted groups remain, in order.
 pub(super) struct Gathered<'a> {
     pub(super) grouping: &'a Grouping,
+    /// The only groups that may be found, if no filter says so.
+    pub(super) only: Option<HashSet<GroupKey<'a>>>,
     view: &'a View,
     groups: Groups<'a, Candidate>,
     /// The memory budget for the keys in the narrowing filter.
@@ -22,20 +25,26 @@ pub(super) struct Gathered<'a> {
 impl<'a> Gathered<'a> {
     pub(super) fn new(grouping: &'a Grouping, view: &'a View) -> Self {
         let texts = grouping.texts.others(limits::GROUP_BYTES_MAX);
-        Self { grouping, view, groups: Groups::new(), texts }
+        Self { grouping, only: None, view, groups: Groups::new(), texts }
     }
 
     /// Adds rows that were found. Some may have been added before.
     pub(super) fn add(&mut self, found: &[Candidate]) {
         for candidate in found {
             let key = self.grouping.key(source(self.view, candidate.segment, candidate.row));
-            self.groups.add(key, *candidate);
+            if self.admits(&key) {
+                self.groups.add(key, *candidate);
+            }
         }
         self.groups.drop_repeats(|row| (row.segment, row.row));
         self.groups.trim(self.grouping.size, by_distance(self.view));
         if !self.is_closed() && self.groups.after(0).len() >= self.grouping.wanted {
             self.close();
         }
+    }
+
+    pub(super) fn admits(&self, key: &GroupKey<'a>) -> bool {
+        self.only.as_ref().is_none_or(|only| only.contains(key))
     }
 
     /// Keeps the nearest of the known groups, and accepts no new groups.
@@ -62,7 +71,7 @@ impl<'a> Gathered<'a> {
         let size = self.grouping.size;
         let groups =
             self.groups.after(0).iter().filter(move |(_, rows)| (rows.len() == size) == is_full);
-        groups.map(|(key, _)| *key)
+        groups.map(|(key, _)| key.clone())
     }
 
     /// A filter for the rows that can still count. `None` means all rows.
@@ -72,7 +81,7 @@ impl<'a> Gathered<'a> {
     pub(super) fn filter(&mut self) -> Result<Option<RowFilter>> {
         let among = if self.is_closed() { Among::Only } else { Among::AllBut };
         let groups: Vec<_> = self.by_fullness(among == Among::AllBut).collect();
-        if groups.is_empty() && among == Among::AllBut {
+        if groups.is_empty() && among == Among::AllBut || self.grouping.path.is_some() {
             return Ok(None);
         }
         // The keys are held twice: as parameters and in compiled form.

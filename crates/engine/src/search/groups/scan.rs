@@ -26,8 +26,11 @@ impl Plan {
         let (found, distances) = threads.gather(self.parts.len(), |at| {
             let mut nearest = NearestGroups::new(&self.view, wanted);
             let distances = self.each_row(query, at, |candidate, source| {
-                if candidate.key <= nearest.farthest {
-                    nearest.offer(candidate, grouping.key(source));
+                if candidate.key <= nearest.farthest
+                    && let key = grouping.key(source)
+                    && gathered.admits(&key)
+                {
+                    nearest.offer(candidate, key);
                 }
             })?;
             Result::<_>::Ok((nearest.into_rows(), distances))

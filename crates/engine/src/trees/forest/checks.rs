@@ -1,14 +1,22 @@
 //! The limits of a search by trees and of its stages.
 
 use vicinal_segment::Wanted;
-use vicinal_types::limits::{K_MAX, NAME_BYTES_MAX, QUERIES_MAX, STAGE_LEVELS_MAX, STAGES_MAX};
+use vicinal_types::limits::{
+    K_MAX, NAME_BYTES_MAX, QUERIES_MAX, RERANKED_ROWS_MAX, SNIPPET_CHARACTERS_MAX,
+    STAGE_LEVELS_MAX, STAGES_MAX,
+};
 use vicinal_types::{Error, Result, Schema};
 
-use crate::request::Search;
-use crate::request::trees::{FuseMethod, Stage, StageKind};
+use crate::request::trees::{FuseMethod, Stage, StageKind, TreeSearch};
 use crate::search::check_window;
 
-pub(super) fn check_common(schema: &Schema, common: &Search, trees: &[Stage]) -> Result<()> {
+pub(super) fn check_common(schema: &Schema, search: &TreeSearch) -> Result<()> {
+    let TreeSearch { common, trees, page, .. } = search;
+    if page.snippet_characters > SNIPPET_CHARACTERS_MAX {
+        return Err(Error::invalid(format!(
+            "a snippet has at most {SNIPPET_CHARACTERS_MAX} characters"
+        )));
+    }
     check_window(common)?;
     Wanted::new(schema, &common.columns)?;
     let are_dense = trees.iter().all(|top| matches!(top.kind, StageKind::Dense(..)));
@@ -55,7 +63,22 @@ fn check_stage(stage: &Stage, level: usize, count: &mut usize) -> Result<()> {
         StageKind::Diverse(_, diversity) if !(0.0..=1.0).contains(&diversity) => {
             format!("diversity {diversity} is no number from 0 to 1")
         }
+        StageKind::Rerank(_) if stage.inputs.len() != 1 => {
+            "a reranker takes exactly one input; fuse several first".to_owned()
+        }
+        StageKind::Rerank(_) if stage.depth > RERANKED_ROWS_MAX => {
+            format!("a reranker scores at most {RERANKED_ROWS_MAX} rows; lower its depth")
+        }
+        StageKind::Rerank(ref rerank)
+            if rerank.scored.iter().flatten().any(|(_, score)| !score.is_finite()) =>
+        {
+            "the score of a reranker is no finite number".to_owned()
+        }
+        StageKind::Text { percent_min: percent @ 101.., .. } => {
+            format!("min_percent {percent} is more than 100")
+        }
         StageKind::Dense(..)
+        | StageKind::Rerank(_)
         | StageKind::Sparse(..)
         | StageKind::Multi(..)
         | StageKind::Text { .. }

@@ -215,6 +215,8 @@ impl Checked {
             | Action::Text(..)
             | Action::Fuse(_)
             | Action::Formula(_)
+            | Action::Rerank(_)
+            | Action::Order(_)
             | Action::Diverse(_) => unreachable!("examples are given to a search of a column"),
         };
         let (inputs, name) = (self.inputs.clone(), self.name.clone());

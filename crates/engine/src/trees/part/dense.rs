@@ -16,19 +16,19 @@ use crate::trees::format::{self, Reply, Row, Work};
 impl PartSearch {
     /// About the time of a stage, if it searches a whole dense column.
     pub(super) fn dense_nanos(&self, stage: &Checked) -> Result<u64> {
-        let search = self.dense_search(stage).filter(|_| stage.inputs.is_empty());
+        let search = self.dense_search(stage, stage.depth).filter(|_| stage.inputs.is_empty());
         search
             .map_or(Ok(0), |search| Ok(self.request(&self.view, stage, search)?.unfiltered_nanos()))
     }
 
-    fn dense_search(&self, stage: &Checked) -> Option<Search> {
+    fn dense_search(&self, stage: &Checked, depth: usize) -> Option<Search> {
         let Action::Dense { column, vector, effort, .. } = &stage.action else { return None };
         let (effort, partial_ok) = (*effort, self.forest.common.partial_ok);
         Some(Search {
             vector_column: column.clone(),
             effort,
             partial_ok,
-            ..Search::new(vector.clone(), stage.depth.min(K_MAX))
+            ..Search::new(vector.clone(), depth.min(K_MAX))
         })
     }
 
@@ -48,7 +48,7 @@ impl PartSearch {
 impl Job<'_> {
     pub(super) fn search_dense(&self, among: Option<Vec<Passing>>) -> Result<Reply> {
         let (mut search, common) = (
-            self.part.dense_search(self.stage).ok_or_else(format::unfit)?,
+            self.part.dense_search(self.stage, self.depth).ok_or_else(format::unfit)?,
             &self.part.forest.common,
         );
         search.radius = self.radius();
@@ -64,12 +64,8 @@ impl Job<'_> {
         }
         let request = self.part.request(self.view, self.stage, search)?;
         let fetcher = self.attempt.fetcher.filter(|_| self.view.has_far());
-        let mut stage = DenseStage::new(
-            request,
-            among.map(|rows| (rows, self.stage.depth)),
-            fetcher,
-            self.threads,
-        )?;
+        let mut stage =
+            DenseStage::new(request, among.map(|rows| (rows, self.depth)), fetcher, self.threads)?;
         let rows = if self.is_only_planned() {
             Vec::new()
         } else if let Some(QueryHits { rows, keys: tenants, scores, groups, .. }) =

@@ -44,7 +44,7 @@ impl Job<'_> {
     }
 
     fn find_liked(&self, queries: &Queries) -> Result<Reply> {
-        let mut depth = self.stage.depth * if queries.negative.is_empty() { 1 } else { 2 };
+        let mut depth = self.depth * if queries.negative.is_empty() { 1 } else { 2 };
         loop {
             // Only a search among given rows can have any depth.
             let each = (0..self.view.segments.len()).map(|at| self.passing(self.stage.filter, at));
@@ -57,8 +57,8 @@ impl Job<'_> {
                     reply.rows = picks.into_iter().map(|at| reply.rows[at].clone()).collect();
                     return self.give_keys(&mut reply.rows).map(|()| reply);
                 }
-            } else if reply.rows.len() >= self.stage.depth || !has_more {
-                reply.rows.truncate(self.stage.depth);
+            } else if reply.rows.len() >= self.depth || !has_more {
+                reply.rows.truncate(self.depth);
                 return Ok(reply);
             }
             depth *= GROWTH;
@@ -75,7 +75,7 @@ impl Job<'_> {
         let mut all = Reply::default();
         for vector in &queries.positive {
             let stage = Checked { radius: self.stage.radius, ..self.plain(vector, depth)? };
-            let found = Job { stage: &stage, ..*self }.search(among.map(<[_]>::to_vec))?;
+            let found = Job { stage: &stage, depth, ..*self }.search(among.map(<[_]>::to_vec))?;
             add_costs(&mut all.segments, found.segments);
             all.rows.extend(found.rows);
             all.rows.sort_by(|a, b| self.stage.order(a, b));
@@ -92,7 +92,7 @@ impl Job<'_> {
         let (mut nearest, merit) = (HashMap::new(), |score| self.stage.merit(score));
         for vector in &queries.negative {
             let stage = self.plain(vector, depth)?;
-            for row in (Job { stage: &stage, ..*self }).search(Some(rows.to_vec()))?.rows {
+            for row in (Job { stage: &stage, depth, ..*self }).search(Some(rows.to_vec()))?.rows {
                 let score = row.score();
                 let best = nearest.entry(row.id).or_insert(score);
                 *best = if merit(score) > merit(*best) { score } else { *best };

@@ -6,8 +6,8 @@ use vicinal_segment::{
     AnswerRoom, Recipe, Size, Source, Stage, View, Wanted, ask_disk, columns, fetch, fetch_keys,
     source,
 };
-use vicinal_text::Query;
-use vicinal_types::{Column, Result};
+use vicinal_text::{Query, joined, snippet};
+use vicinal_types::{Cancel, Column, Result};
 
 use super::{Attempt, PartSearch};
 use crate::request::trees::Highlight;
@@ -27,16 +27,19 @@ impl PartSearch {
         Recipe::BYTE_NANOS * bytes / self.view.live_count().max(1) * self.forest.common.k as u64
     }
 
-    /// The queries among some stages whose words are shown in a column.
-    fn highlighted(&self, stages: Range<usize>, column: &Column) -> Vec<&Query> {
+    /// The queries among some stages whose words are shown in a column, each with its number for the column.
+    fn highlighted(&self, stages: Range<usize>, column: &Column) -> Vec<(usize, &Query)> {
         let texts = self.forest.stages[stages]
             .iter()
             .filter(|_| self.forest.highlight)
             .filter_map(Checked::text);
-        texts
-            .filter(|(recipe, _)| recipe.columns().any(|read| read.id == column.id))
-            .map(|(_, text)| &text.query)
-            .collect()
+        let place = |recipe: &Recipe| recipe.columns().position(|read| read.id == column.id);
+        texts.filter_map(|(recipe, text)| Some((place(recipe)?, &text.query))).collect()
+    }
+
+    /// Whether a hit without highlights may have its snippet in a column.
+    fn is_previewed(&self, column: &Column) -> bool {
+        self.forest.snippets.as_ref().is_some_and(|(_, columns)| columns.contains(&column.name))
     }
 
     fn highlights(
@@ -45,35 +48,52 @@ impl PartSearch {
         hits: &[Source<'_>],
         room: &AnswerRoom,
     ) -> Result<Vec<Highlight>> {
-        let mut all = Vec::new();
-        for (column, scalar, _) in self.live.info.spec.schema.scalars() {
-            let queries = self.highlighted(tree.clone(), column);
-            if queries.is_empty() {
-                continue;
-            }
-            let default = columns::constant(scalar, column.default.as_ref(), 1);
-            for (hit, (rows, row)) in (0..).zip(hits) {
-                // A partial answer may get here only after its deadline.
-                if !self.forest.common.partial_ok {
-                    self.cancel.check()?;
-                }
+        // A partial answer may get here only after its deadline.
+        let cancel =
+            &if self.forest.common.partial_ok { Cancel::never() } else { self.cancel.clone() };
+        let read = self.live.info.spec.schema.scalars().filter_map(|(column, scalar, _)| {
+            let (queries, is_previewed) =
+                (self.highlighted(tree.clone(), column), self.is_previewed(column));
+            let default = || columns::constant(scalar, column.default.as_ref(), 1);
+            (is_previewed || !queries.is_empty())
+                .then(|| (column, queries, is_previewed, default()))
+        });
+        let (read, mut all) = (Vec::from_iter(read), Vec::new());
+        for (hit, (rows, row)) in (0..).zip(hits) {
+            cancel.check()?;
+            let (mut marked, mut longest) = (Vec::new(), None::<(&Column, u32, &str, _)>);
+            for (column, queries, is_previewed, default) in &read {
                 let (array, at) =
-                    rows.scalars(column.id).map_or((&default, 0), |array| (array, *row as usize));
+                    rows.scalars(column.id).map_or((default, 0), |array| (array, *row as usize));
                 for (item, text) in (0..).zip(Recipe::texts(array, at)) {
-                    let bytes =
-                        joined(queries.iter().flat_map(|query| query.highlights(text)).collect());
+                    let each = queries
+                        .iter()
+                        .map(|(place, query)| query.highlights_in(*place, text, cancel));
+                    let bytes = joined(each.collect::<Result<Vec<_>, _>>()?.concat());
                     if !bytes.is_empty() {
-                        if !room
-                            .take([Size::of_bytes(column.name.len() + 4 * bytes.len())].into_iter())
-                        {
-                            room.check()?;
-                        }
-                        all.push(Highlight { hit, column: column.name.clone(), item, bytes });
+                        marked.push((*column, item, text, bytes));
+                    } else if *is_previewed
+                        && text.len() > longest.as_ref().map_or(0, |longest| longest.2.len())
+                    {
+                        longest = Some((column, item, text, bytes));
                     }
                 }
             }
+            marked.extend(longest.filter(|_| marked.is_empty()));
+            for (column, item, text, bytes) in marked {
+                let (snippet, bytes) = match self.forest.snippets {
+                    Some((characters, _)) => snippet(text, &bytes, characters),
+                    None => (String::new(), bytes),
+                };
+                if !room.take(
+                    [Size::of_bytes(column.name.len() + 4 * bytes.len() + snippet.len())]
+                        .into_iter(),
+                ) {
+                    room.check()?;
+                }
+                all.push(Highlight { hit, column: column.name.clone(), item, bytes, snippet });
+            }
         }
-        all.sort_by_key(|highlight| highlight.hit);
         Ok(all)
     }
 }
@@ -93,6 +113,7 @@ impl Attempt<'_> {
         if let Some(fetcher) = self.fetcher.filter(|_| view.has_far()) {
             let is_read = |column: &&Column| {
                 wanted.has(column.id)
+                    || part.is_previewed(column)
                     || !part.highlighted(0..forest.stages.len(), column).is_empty()
             };
             let read = Vec::from_iter(
@@ -120,15 +141,4 @@ impl Attempt<'_> {
         (gathered.fetched, gathered.room) = (fetched, Some(room));
         Ok(tasks.into_iter().map(|task| Reply { rows: task.rows, ..Reply::default() }).collect())
     }
-}
-
-/// The same bytes in ranges that ascend and do not touch.
-fn joined(mut ranges: Vec<Range<usize>>) -> Vec<Range<usize>> {
-    ranges.sort_by_key(|range| range.start);
-    ranges.dedup_by(|next, last| {
-        let touches = next.start <= last.end;
-        last.end = if touches { last.end.max(next.end) } else { last.end };
-        touches
-    });
-    ranges
 }

@@ -68,13 +68,17 @@ impl Job<'_> {
             }
             let results = watched(&until, || checked.evaluate(&values, &scores));
             let results = results?.map_err(unanswered)?;
-            reply.rows.extend(run.iter().zip(results).map(|((_, at), score)| self.row(*at, score)));
+            reply.rows.extend(
+                run.iter()
+                    .zip(results)
+                    .map(|((_, at), result)| self.row(*at, 0.0).with_result(result)),
+            );
         }
         Ok(reply)
     }
 
     /// A partial answer still needs its scores when the deadline has passed.
-    fn overtime(&self) -> Cancel {
+    pub(super) fn overtime(&self) -> Cancel {
         let clock = &self.part.resources.clock;
         let end = self.part.cancel.deadline().map(|end| end.max(clock.now()) + OVERTIME);
         end.map_or_else(
@@ -93,7 +97,9 @@ fn scores_of<'a>(
     for row in rows {
         let scores = match row.load.as_deref() {
             Some(Load::Scores(scores)) if scores.len() == read.len() => scores,
-            Some(Load::Scores(_) | Load::Vector(_)) | None => return Err(format::unfit()),
+            Some(Load::Scores(_) | Load::Vector(_) | Load::Order(_)) | None => {
+                return Err(format::unfit());
+            }
         };
         read.iter().zip(scores).for_each(|(name, bits)| all[*name].push(bits.map(f32::from_bits)));
     }
@@ -115,6 +121,6 @@ fn term_of(
     })
 }
 
-fn unanswered(error: EvaluateError) -> Error {
+pub(super) fn unanswered(error: EvaluateError) -> Error {
     Error::internal("the formula fits the schema and not the rows").caused_by(error)
 }

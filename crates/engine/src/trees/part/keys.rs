@@ -35,14 +35,16 @@ struct Best {
 fn keys_of<'a>(stage: &'a Checked, statistics: &'a Statistics) -> Option<(&'a Recipe, Keys<'a>)> {
     match &stage.action {
         Action::Sparse(recipe, vector, _) => Some((recipe, Keys::Sparse(vector))),
-        Action::Text(recipe, Text { query, bm25, words_min, .. }) => Some((
-            recipe,
-            Keys::Text(TextQuery { query, statistics, bm25: *bm25, words_min: *words_min }),
-        )),
+        Action::Text(recipe, text) => {
+            let Text { ref query, bm25, words_min, .. } = **text;
+            Some((recipe, Keys::Text(TextQuery { query, statistics, bm25, words_min })))
+        }
         Action::Dense { .. }
         | Action::Multi(..)
         | Action::Fuse(_)
         | Action::Formula(_)
+        | Action::Rerank(_)
+        | Action::Order(_)
         | Action::Diverse(_) => None,
     }
 }
@@ -52,16 +54,19 @@ impl PartSearch {
     pub(super) fn keys_nanos(&self, stage: &Checked) -> Result<u64> {
         let unknown = Statistics::default();
         let Some((recipe, keys)) = keys_of(stage, &unknown) else { return Ok(0) };
-        let pattern_count = stage.text().map_or(0, |(_, text)| text.query.patterns().len() as u64);
+        let pattern_count = stage.text().map_or(0, |(_, text)| {
+            text.query.patterns().filter(|(_, pattern)| pattern.is_open()).count() as u64
+        });
         let mut nanos = 0.0;
         for segment in &self.view.segments {
             let waiting = segment.waiting_bytes(recipe);
             nanos += if waiting > 0 {
                 (Recipe::BYTE_NANOS * waiting) as f64
-            } else if pattern_count > 0 {
+            } else if stage.text().is_some_and(|(_, text)| text.query.patterns().len() > 0) {
                 // The lengths of their lists are known only when most of the work is done.
                 let rows = u64::from(segment.row_count());
-                (pattern_count * (PATTERN_NANOS + PATTERN_ROW_NANOS * rows)) as f64
+                (pattern_count * PATTERN_NANOS + pattern_count.max(1) * PATTERN_ROW_NANOS * rows)
+                    as f64
             } else {
                 let slices = Slices::of(segment, (recipe, keys.asked()), &Cancel::never())?;
                 PostingsWay::cheapest(slices.costs(keys, segment.live_count(), stage.depth)).1
@@ -109,11 +114,8 @@ impl Job<'_> {
     }
 
     pub(super) fn search_keys(&self, among: Option<&[Passing]>) -> Result<Reply> {
-        let Best { rows, segments, recalls } = if self.is_grouped() {
-            self.best_groups()?
-        } else {
-            self.best(self.stage.depth, among)?
-        };
+        let Best { rows, segments, recalls } =
+            if self.is_grouped() { self.best_groups()? } else { self.best(self.depth, among)? };
         let passing_rows = recalls.iter().map(|(passing, _)| passing).sum();
         let recall = Some(Recall::of_segments(recalls.into_iter()));
         let report = SearchReport { passing_rows, recall, ..SearchReport::default() };

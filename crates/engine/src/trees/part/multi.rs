@@ -70,7 +70,7 @@ impl Job<'_> {
         let effort = if among.is_some() { Effort::Exact } else { effort };
         let question = MultiQuestion {
             score_min: self.radius().map_or(f32::NEG_INFINITY, f32::next_up),
-            ..self.part.multi_question(query, effort, self.stage.depth)
+            ..self.part.multi_question(query, effort, self.depth)
         };
         let Best { rows, segments, recalls, report } = if self.is_grouped() {
             self.best_groups_of_lists(question)?

@@ -29,7 +29,8 @@ pub(super) fn seen(
         Vec::from_iter(forest.filters.iter().map(|filter| handle.fixed_keys(filter.as_ref())));
     let leaves = forest.stages.iter().filter(|stage| stage.inputs.is_empty());
     let scopes = forest.stages.iter().filter_map(|stage| Some(stage.text()?.1.scope));
-    let mut read = leaves.map(|stage| stage.filter).chain(scopes);
+    let mut read =
+        leaves.map(|stage| stage.text().map_or(stage.filter, |(_, text)| text.loose)).chain(scopes);
     let tenants = read.try_fold(BTreeSet::new(), |mut all, filter| {
         all.extend(keys[filter].as_ref()?);
         Some(all)

@@ -24,7 +24,7 @@ impl Rounds {
     /// As [`ask`](Self::ask).
     pub fn finish(self) -> Result<TreeAnswer> {
         let mut answer = self.empty();
-        for tree in &self.forest.trees {
+        for (nth, tree) in self.forest.trees.iter().enumerate() {
             let (hits, groups) = self.hits(tree.end - 1)?;
             let (ids, scores) = (
                 self.forest.ids(hits.iter().copied()),
@@ -46,6 +46,8 @@ impl Rounds {
                 next: self.next_cursor(),
             });
             answer.stages.push(self.stage_scores(tree, &hits));
+            answer.matches.push(self.matches(nth)?);
+            answer.ended_by_depth.push(!self.too_shallow(nth)?.is_empty());
         }
         if self.forest.explain.is_some() {
             answer.plans = (0..self.states.len()).map(|at| self.plan(at)).collect();
@@ -61,17 +63,28 @@ impl Rounds {
             missing: Vec::new(),
             memory: AnswerMemory::default(),
         };
-        let (stages, highlights, plans, reply) = Default::default();
-        TreeAnswer { found, stages, highlights, plans, reply, placement: Placement::Inline }
+        let (stages, highlights, matches, ended_by_depth, plans, reply) = Default::default();
+        TreeAnswer {
+            found,
+            stages,
+            highlights,
+            matches,
+            ended_by_depth,
+            plans,
+            reply,
+            placement: Placement::Inline,
+        }
     }
 
     fn next_cursor(&self) -> Option<Vec<u8>> {
         let ((search, _), state) = (self.forest.paging.as_ref()?, &self.states[0]);
-        let [last, _] = state.rows.get(self.forest.common.k - 1..)? else { return None };
+        let top = self.states.len() - 1;
+        let [last, _] = self.states[top].rows.get(self.forest.common.k - 1..)? else { return None };
         Some(
             Cursor {
                 statistics: state.statistics.clone(),
                 score: last.score(),
+                key: self.forest.stages[top].is_order().then(|| last.order_key().to_vec()),
                 id: last.id.clone(),
             }
             .encode(*search),
@@ -108,6 +121,11 @@ impl Rounds {
             Action::Fuse(FuseMethod::Arctan) => ("fuse", "ARCTAN"),
             Action::Formula(formula) => ("formula", formula.written.expression.text()),
             Action::Diverse(diverse) => ("diverse", &diverse.column.name[..]),
+            Action::Rerank(_) => ("rerank", ""),
+            Action::Order(order) => (
+                "order",
+                &Vec::from_iter(order.written.iter().map(|key| key.expression.text())).join(", ")[..],
+            ),
         };
         let words = stage.text().into_iter().flat_map(|(_, text)| text.query.words());
         let counts = state.statistics.word_rows.iter().zip(state.statistics.idfs());
@@ -126,7 +144,7 @@ impl Rounds {
                 .iter()
                 .map(|input| self.forest.stages[*input].name.clone())
                 .collect(),
-            depth: stage.depth,
+            depth: self.depth(at),
             weight: stage.weight,
             scope_rows: state.statistics.row_count,
             length_sum: state.statistics.length_sum,
@@ -154,16 +172,17 @@ impl Rounds {
         let scored = match stage.action {
             Action::Formula(_) if !is_handed => None,
             Action::Fuse(method) => self.fused(stage, method).into_iter().find(|row| row.id == *id),
+            Action::Rerank(_) => self.reranked(stage).into_iter().find(|row| row.id == *id),
             Action::Diverse(_) => state.weighed.as_ref().map(|(row, _)| row.clone()),
             Action::Dense { .. }
             | Action::Sparse(..)
             | Action::Multi(..)
             | Action::Text(..)
+            | Action::Order(_)
             | Action::Formula(_) => state.judged.rows.first().cloned(),
         };
         let is_cut = |row: &Row| {
-            state.rows.len() >= stage.depth
-                && state.rows.last().is_some_and(|last| stage.order(last, row).is_lt())
+            self.is_full(at) && state.rows.last().is_some_and(|last| stage.order(last, row).is_lt())
         };
         let inner = self.forest.common.inner_radius.filter(|_| stage.is_top);
         let is_inside = |score| inner.is_some_and(|inner| stage.merit(score) > stage.merit(inner));
@@ -180,6 +199,7 @@ impl Rounds {
             }
             (_, None, Action::Text(..)) => "it does not have the words that the query needs",
             (_, None, Action::Sparse(..)) => "it shares no index with the query",
+            (_, None, Action::Rerank(_)) => "the model has not scored it",
             (_, None, _) => "it has no vector in this column",
             (_, Some(row), _) if !stage.reaches(row.score()) => "its score is outside the radius",
             (_, Some(row), _) if is_inside(row.score()) => "its score is inside the inner radius",
@@ -188,7 +208,7 @@ impl Rounds {
             }
             (_, Some(row), _) if is_cut(row) => &format!(
                 "it is not among the best {}; raise {}",
-                stage.depth,
+                self.depth(at),
                 if stage.is_top { "k" } else { "depth" }
             ),
             (_, _, Action::Multi(..) | Action::Dense { .. }) => {

@@ -31,7 +31,7 @@ impl Rounds {
         let negative = examples.negative.iter().filter_map(vector).collect::<Result<_>>()?;
         let state = &mut self.states[at];
         state.queries = Some(examples.queries(Queries { positive, negative })?);
-        state.due = Some(first_work(stage));
+        state.due = first_work(&self.forest, stage);
         Ok(())
     }
 

@@ -13,7 +13,7 @@ impl Rounds {
         rows.retain(|row| seen.insert(row.id.clone()));
         let of_name = |name: &usize| -> HashMap<_, _> {
             let rows = self.states[formula.stages[*name]].rows.iter();
-            rows.map(|row| (&row.id, row.score().to_bits())).collect()
+            rows.filter(|row| !row.is_null()).map(|row| (&row.id, row.score().to_bits())).collect()
         };
         let read = Vec::from_iter(formula.checked.scores().iter().map(of_name));
         for row in &mut rows {

@@ -71,7 +71,7 @@ impl Rounds {
         let (mut sent, mut counts, mut ends) =
             (HashSet::new(), HashMap::<_, usize>::new(), Vec::new());
         for (at, row) in
-            rows.iter().enumerate().filter(|(at, row)| sent.insert((row.part, keys[*at])))
+            rows.iter().enumerate().filter(|(at, row)| sent.insert((row.part, &keys[*at])))
         {
             let count = counts.entry(row.part).or_default();
             *count += 1;
@@ -82,7 +82,7 @@ impl Rounds {
             self.grouped(top, if self.forest.stages[top].is_shown { 0 } else { common.offset })?;
         Ok(places.chunk_by(|a, b| keys[*a] == keys[*b]).any(|group| {
             let is_open = |end: &usize| group.get(size - 1).is_none_or(|last| end < last);
-            ends.iter().any(|(part, end)| is_open(end) && !sent.contains(&(*part, keys[group[0]])))
+            ends.iter().any(|(part, end)| is_open(end) && !sent.contains(&(*part, &keys[group[0]])))
         }))
     }
 }

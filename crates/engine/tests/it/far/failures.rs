@@ -168,6 +168,7 @@ fn costly_far_trees_wait_in_the_search_queue_and_hold_up_no_near_search() {
             trees: (0..64).map(tree).collect(),
             common: query(0, 5),
             highlight: false,
+            page: vicinal_engine::ResultPage::default(),
             explain: None,
         };
         let ((sender, receiver), pause) = (mpsc::channel(), Arc::clone(&pause));

@@ -23,7 +23,10 @@ pub(super) fn search(of: &CollectionHandle, search: Search) -> QueryHits {
 pub(super) fn text(text: &str, scope: Option<RowFilter>) -> Stage {
     let (index, text) = (String::new(), text.to_owned());
     let reading = Reading { has_syntax: true, ..Reading::default() };
-    Stage::new(StageKind::Text { index, text, reading, words_min: 1, scope }, Vec::new())
+    Stage::new(
+        StageKind::Text { index, text, reading, words_min: 1, percent_min: 0, scope },
+        Vec::new(),
+    )
 }
 
 pub(super) fn dense() -> Stage {
@@ -31,7 +34,13 @@ pub(super) fn dense() -> Stage {
 }
 
 pub(super) fn tree(top: Stage, common: Search) -> TreeSearch {
-    TreeSearch { trees: vec![top], common, highlight: false, explain: None }
+    TreeSearch {
+        trees: vec![top],
+        common,
+        highlight: false,
+        explain: None,
+        page: vicinal_engine::ResultPage::default(),
+    }
 }
 
 pub(super) fn ranked(of: &CollectionHandle, top: Stage, common: Search) -> QueryHits {

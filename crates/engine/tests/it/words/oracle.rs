@@ -102,7 +102,7 @@ impl Oracle<'_> {
             StageKind::Dense(_, VectorInput::Floats(query), _) => {
                 each(&|doc| Some((0..2).map(|at| (query[at] - doc.vector[at]).powi(2)).sum()))
             }
-            StageKind::Dense(..) => panic!("floats"),
+            StageKind::Dense(..) | StageKind::Rerank(_) => panic!("floats, and no model"),
             StageKind::Sparse(_, query, _) => each(&|doc| {
                 let own = doc.sparse.as_ref()?.pairs();
                 let product = |(index, value): &(u32, f32)| {

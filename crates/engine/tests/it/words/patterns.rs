@@ -11,8 +11,10 @@ use super::corpus::{self, Doc, skewed, spelled};
 use super::rig::{NAMES, Rig, best, by_parts, found, hits, search, text, under};
 use crate::fixture;
 
-const SYNTAX: Reading = Reading { has_syntax: true, has_typos: false, ends_in_prefix: false };
-const ALL: Reading = Reading { has_syntax: true, has_typos: true, ends_in_prefix: true };
+const SYNTAX: Reading =
+    Reading { has_syntax: true, has_typos: false, ends_in_prefix: false, needs_all: false };
+const ALL: Reading =
+    Reading { has_syntax: true, has_typos: true, ends_in_prefix: true, needs_all: false };
 
 /// A word of a query.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +42,7 @@ pub(super) fn some_text(random: &mut SmallRng) -> (String, Reading) {
     let (has_syntax, has_typos, ends_in_prefix) = random.random();
     let starred = |word: &u32| spelled(&[*word]) + if random.random_bool(0.3) { "*" } else { "" };
     let text = Vec::from_iter(words.iter().map(starred)).join(", ");
-    (text, Reading { has_syntax, has_typos, ends_in_prefix })
+    (text, Reading { has_syntax, has_typos, ends_in_prefix, needs_all: false })
 }
 
 /// The words of such a query.

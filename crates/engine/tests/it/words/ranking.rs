@@ -52,6 +52,7 @@ fn stage(random: &mut SmallRng, levels: u32) -> Stage {
                     text,
                     reading,
                     words_min,
+                    percent_min: 0,
                     scope: some_filter(random, 0.15),
                 },
                 2.0,

@@ -116,6 +116,7 @@ pub(super) fn text(text: &str) -> Stage {
         text: text.into(),
         reading: Reading::default(),
         words_min: 1,
+        percent_min: 0,
         scope: None,
     };
     Stage::new(kind, Vec::new())
@@ -127,6 +128,7 @@ pub(super) fn best(top: Stage, k: usize) -> TreeSearch {
         common: Search::new(VectorInput::Floats(Vec::new()), k),
         highlight: false,
         explain: None,
+        page: vicinal_engine::ResultPage::default(),
     }
 }
 

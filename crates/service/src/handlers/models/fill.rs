@@ -1,6 +1,6 @@
 //! `Rows.Embed`: gives stored rows the vectors that they lack, a page at a time.
 
-use super::{Asking, is_blank, is_null, model_of};
+use super::{Asking, model_of, sort_columns, text_of, values_of};
 use crate::convert;
 use crate::handlers::{Service, for_each, write_error};
 use crate::route::Name;
@@ -8,7 +8,6 @@ use arrow_array::StringArray;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use vicinal_api::v1;
-use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::value::Kind;
 use vicinal_engine::{CollectionHandle, IdRef, Selection, Update, Write};
 use vicinal_gate::{Call, Rpc};
@@ -31,6 +30,8 @@ struct Page {
     keys: Option<v1::ColumnValues>,
     /// The places and texts of those that can be embedded.
     texts: Vec<(u32, String)>,
+    /// The columns that these are made of.
+    columns: Vec<v1::ColumnValues>,
     next: Vec<u8>,
 }
 
@@ -61,10 +62,13 @@ impl Service {
             ..Default::default()
         };
         collection.check_same_models()?;
-        let source = collection.spec.schema.column(&embed.from).expect("schemas check it").id;
+        let sources = Vec::from_iter(
+            embed.sources().filter_map(|name| Some(collection.spec.schema.column(name)?.id)),
+        );
         let write = |(key, update): (Option<TenantKey>, Update)| {
             let (local, call, cancel) = (Arc::clone(&self.local), call.clone(), cancel.part());
-            let filling = collection.clone().filling_from(source);
+            let filling =
+                sources.iter().copied().fold(collection.clone(), CollectionHandle::filling_from);
             async move {
                 let tenant = key.into_iter().try_fold(filling, CollectionHandle::with_key)?;
                 let write = |done| tenant.write(Write::Update(update), None, done);
@@ -72,7 +76,7 @@ impl Service {
             }
         };
         tokio::time::sleep(collection.write_delay()).await;
-        let outcomes = for_each(page.updates([column.id, source], &made.vectors), write).await;
+        let outcomes = for_each(page.updates(column.id, &sources, &made.vectors), write).await;
         call.lap(Phase::Commit);
         for outcome in outcomes.map_err(write_error)? {
             answer.embedded += outcome.replaced;
@@ -92,7 +96,7 @@ impl Service {
         column: &Column,
         request: &v1::EmbedRequest,
     ) -> Result<Page> {
-        let embed = model_of(column);
+        let names = Vec::from_iter(model_of(column).sources().map(str::to_owned));
         let (limit, max) = (request.limit, limits::FETCH_ROWS_MAX);
         if limit as usize > max {
             return Err(Error::invalid(format!("limit {limit} is not between 1 and {max}")));
@@ -106,7 +110,7 @@ impl Service {
             collection: collection.spec.name.clone(),
             limit: if limit == 0 { ROWS_DEFAULT } else { limit }.min(fitting.max(1)),
             cursor: request.cursor.clone(),
-            columns: vec![embed.from.clone()],
+            columns: names.clone(),
             options: Some(v1::ReadOptions { timeout_ms: request.timeout_ms, ..Default::default() }),
             filter: Some(v1::Filter { form, ..Default::default() }),
             order_by: None,
@@ -114,22 +118,20 @@ impl Service {
         };
         let reading = call.acting_as(Rpc::named("Rows.Scroll").expect("it is in the table"))?;
         let v1::ScrollResponse { rows, keys, next, .. } = self.scroll(&reading, scroll).await?;
-        let v1::RowBatch { ids, columns } = rows.unwrap_or_default();
+        let v1::RowBatch { ids, mut columns } = rows.unwrap_or_default();
         let ids = match ids.and_then(|ids| ids.kind) {
             Some(v1::ids::Kind::Ints(ids)) => Ids::Int(ids.values),
             Some(v1::ids::Kind::Strings(ids)) => Ids::Str(ids.values),
             None => Ids::Int(Vec::new()),
         };
-        let v1::ColumnValues { values, nulls, .. } = columns.into_iter().next().unwrap_or_default();
-        let texts =
-            if let Some(Values::Strings(texts)) = values { texts.values } else { Vec::new() };
-        if texts.len() != ids.len() {
+        sort_columns(&mut columns, &names);
+        if !ids.is_empty() && values_of(&columns, 0).count() != names.len() {
             return Err(Error::unavailable("the collection changed while it was read; try again"));
         }
         let texts = (0_u32..)
-            .zip(texts)
-            .filter(|(row, text)| !is_null(&nulls, *row as usize) && !is_blank(text));
-        Ok(Page { ids, keys, texts: texts.collect(), next })
+            .take(ids.len())
+            .filter_map(|row| Some((row, text_of(&columns, row as usize)?.into())));
+        Ok(Page { texts: texts.collect(), ids, keys, columns, next })
     }
 }
 
@@ -144,23 +146,31 @@ impl Page {
     /// One update for each tenant, with the vectors and the texts that they were made of.
     fn updates(
         &self,
-        [column, source]: [ColumnId; 2],
+        column: ColumnId,
+        sources: &[ColumnId],
         vectors: &[Option<Vector>],
     ) -> Vec<(Option<TenantKey>, Update)> {
-        let mut tenants = BTreeMap::<_, (Vec<u32>, Vec<&str>, Vec<f32>)>::new();
-        for ((row, text), vector) in self.texts.iter().zip(vectors) {
+        let mut tenants = BTreeMap::<_, (Vec<u32>, Vec<f32>)>::new();
+        for ((row, _), vector) in self.texts.iter().zip(vectors) {
             let Some(vector) = vector else { continue };
-            let (rows, texts, elements) = tenants.entry(self.key(*row)).or_default();
+            let (rows, elements) = tenants.entry(self.key(*row)).or_default();
             rows.push(*row);
-            texts.push(text);
             elements.extend_from_slice(vector);
         }
-        let updates = tenants.into_iter().map(|(key, (rows, texts, elements))| {
+        let updates = tenants.into_iter().map(|(key, (rows, elements))| {
+            let values = |at: usize| {
+                rows.iter()
+                    .map(move |row| values_of(&self.columns, *row as usize).nth(at).flatten())
+            };
+            let scalars = sources
+                .iter()
+                .enumerate()
+                .map(|(at, id)| (*id, Arc::new(StringArray::from_iter(values(at))) as _));
             let update = Update {
                 rows: Selection::Ids(self.ids.take(&rows)),
                 vectors: vec![(column, VectorInput::Floats(elements))],
                 null_vectors: Vec::new(),
-                scalars: vec![(source, Arc::new(StringArray::from(texts)))],
+                scalars: scalars.collect(),
             };
             (key, update)
         });

@@ -25,7 +25,9 @@ fn pruned(mut stage: v1::Query, names: &mut Vec<String>) -> Option<v1::Query> {
             let kind = Some(Kind::Fuse(v1::Fuse::default()));
             Some(v1::Query { kind, radius: None, ..stage }).filter(|stage| !stage.inputs.is_empty())
         }
-        Some(Kind::Fuse(_) | Kind::Formula(_) | Kind::Diverse(_)) if stage.inputs.is_empty() => {
+        Some(Kind::Fuse(_) | Kind::Formula(_) | Kind::Diverse(_) | Kind::Rerank(_))
+            if stage.inputs.is_empty() =>
+        {
             None
         }
         _ => Some(stage),

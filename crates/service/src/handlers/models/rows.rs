@@ -1,10 +1,11 @@
 //! Gives the rows of a write the vectors that they lack.
 
 use super::stored::{Names, widened};
-use super::{Asking, is_blank, object_of};
+use super::{Asking, object_of};
 use crate::handlers::Service;
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};
+use std::borrow::Cow;
 use std::sync::Arc;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Selection, Write};
@@ -29,9 +30,8 @@ struct Gap<'a> {
     column: &'a Column,
     embed: &'a Embedding,
     dim: usize,
-    /// The write's texts. Without them, each row has the default.
-    texts: Option<ArrayRef>,
-    default: Option<&'a str>,
+    /// For each source the write's values. Without them, each row has the default.
+    texts: Vec<(Option<ArrayRef>, Option<&'a str>)>,
     /// The rows with a text.
     embedded: Vec<u32>,
     /// The others, which stay without a vector.
@@ -80,7 +80,10 @@ impl Service {
             let elements = columns.floats(gap.column.id);
             let stored = self.stored_rows(asking, gap.column, &names, &gap.embedded).await;
             for row in std::mem::take(&mut gap.embedded) {
-                match stored.get(&row).map(|stored| stored.vector_of(gap.text(row), gap.dim)) {
+                match stored
+                    .get(&row)
+                    .map(|stored| stored.vector_of(gap.text(row).as_deref(), gap.dim))
+                {
                     Some(Some(vector)) => {
                         elements[row as usize * gap.dim..][..gap.dim].copy_from_slice(vector)
                     }
@@ -91,15 +94,17 @@ impl Service {
                 }
             }
             let texts = Vec::from_iter(gap.embedded.iter().filter_map(|row| gap.text(*row)));
+            let texts = Vec::from_iter(texts.iter().map(|text| &**text));
             if texts.is_empty() {
                 continue;
             }
             let (embedded, receipt) =
                 self.embed_texts(asking, gap.column, &texts, Refusals::Stop).await?;
             if let Some((at, reason)) = embedded.refused.first() {
-                let (row, from, bytes) = (gap.embedded[*at], &gap.embed.from, texts[*at].len());
+                let (row, from, bytes) =
+                    (gap.embedded[*at], gap.embed.named_sources(), texts[*at].len());
                 return Err(Error::invalid(format!(
-                    "nothing was written, since the {bytes} bytes of `{from}` in row {row} were refused: {reason}"
+                    "nothing was written, since the {bytes} bytes of {from} in row {row} were refused: {reason}"
                 )));
             }
             for (row, vector) in gap.embedded.iter().zip(embedded.vectors.iter().flatten()) {
@@ -121,8 +126,10 @@ impl Service {
         let mut gaps = Vec::new();
         let Some(mut columns) = Columns::of(write) else { return Ok(gaps) };
         for (column, embed) in collection.spec.schema.embeddings() {
-            let source = collection.spec.schema.column(&embed.from).expect("schemas check it");
-            let Some(gap) = columns.gap(column, source)? else { continue };
+            let sources = Vec::from_iter(
+                embed.sources().filter_map(|name| collection.spec.schema.column(name)),
+            );
+            let Some(gap) = columns.gap(column, &sources)? else { continue };
             let is_given = columns.vectors.iter().any(|(id, _)| *id == column.id);
             let count = if is_given { gap.embedded.len() } else { columns.row_count };
             made.rooms.push(self.models.reserve(count * gap.dim)?);
@@ -161,31 +168,48 @@ impl<'a> Columns<'a> {
     }
 
     /// Finds the rows to embed. None if the write can stay as it is.
-    fn gap<'c>(&self, column: &'c Column, source: &'c Column) -> Result<Option<Gap<'c>>> {
+    fn gap<'c>(&self, column: &'c Column, sources: &[&'c Column]) -> Result<Option<Gap<'c>>> {
         let (ColumnType::Vector(kind), Some(embed)) = (column.kind, &column.embed) else {
             return Ok(None);
         };
-        let texts =
-            self.scalars.iter().find(|(id, _)| *id == source.id).map(|texts| texts.1.clone());
+        let values = |source: &&'c Column| {
+            let given =
+                self.scalars.iter().find(|(id, _)| *id == source.id).map(|texts| texts.1.clone());
+            (
+                given,
+                if let Some(ScalarValue::Text(text)) = &source.default {
+                    Some(&**text)
+                } else {
+                    None
+                },
+            )
+        };
+        let texts = Vec::from_iter(sources.iter().map(values));
+        let (set, from) =
+            (texts.iter().filter(|(given, _)| given.is_some()).count(), embed.named_sources());
         let is_given = self.vectors.iter().any(|(id, _)| *id == column.id);
         let lacking = match self.nulls.iter().find(|(id, _)| *id == column.id) {
-            _ if self.is_update && texts.is_none() => return Ok(None),
+            _ if self.is_update && set == 0 => return Ok(None),
             Some((_, nulls)) => nulls.clone(),
             None if is_given => return Ok(None),
             None => Bitmap::full(self.row_count),
         };
-        let default =
-            if let Some(ScalarValue::Text(text)) = &source.default { Some(&**text) } else { None };
+        if self.is_update && set < texts.len() {
+            return Err(Error::invalid(format!(
+                "`{}` is embedded from {from}, so an update sets all of these or none",
+                column.name
+            )));
+        }
         let (embedded, blank) = (Vec::new(), lacking.clone());
-        let mut gap = Gap { column, embed, dim: kind.dim(), texts, default, embedded, blank };
+        let mut gap = Gap { column, embed, dim: kind.dim(), texts, embedded, blank };
         for row in lacking.iter() {
             if gap.text(row).is_some() {
                 gap.embedded.push(row);
                 gap.blank.remove(row);
             } else if !column.vector.nullable {
-                let (name, from) = (&column.name, &embed.from);
+                let name = &column.name;
                 return Err(Error::invalid(format!(
-                    "row {row} has neither a vector in `{name}` nor a text in `{from}` to embed; give one, or declare `{name}` with `nullable: true`"
+                    "row {row} has neither a vector in `{name}` nor a text in {from} to embed; give one, or declare `{name}` with `nullable: true`"
                 )));
             }
         }
@@ -219,11 +243,12 @@ impl<'a> Columns<'a> {
 
 impl Gap<'_> {
     /// The text of a row, unless it is null or blank.
-    fn text(&self, row: u32) -> Option<&str> {
-        let text = match self.texts.as_ref().map(|texts| texts.as_string::<i32>()) {
-            Some(texts) => texts.is_valid(row as usize).then(|| texts.value(row as usize)),
-            None => self.default,
-        };
-        text.filter(|text| !is_blank(text))
+    fn text(&self, row: u32) -> Option<Cow<'_, str>> {
+        Embedding::text(self.texts.iter().filter_map(|(given, default)| match given {
+            Some(texts) => {
+                texts.is_valid(row as usize).then(|| texts.as_string::<i32>().value(row as usize))
+            }
+            None => *default,
+        }))
     }
 }

@@ -58,7 +58,7 @@ impl Service {
             let asking = Asking { call, cancel: &cancel, collection: &collection };
             let (made, failure) = self.embed_or_prune(asking, &columns, &mut sent).await?;
             let answer = match sent.page_by_vector() {
-                Ok(()) => self.read(call, sent).await,
+                Ok(()) => self.read_reranked(asking, sent).await,
                 Err(error) => Err(error),
             };
             // A formula may need the stage that is left out.
@@ -204,10 +204,11 @@ impl Made {
     }
 }
 
-/// Whether this node is to embed something. For a forwarded search, the first node has done so.
+/// Whether this node is to call a model. For a forwarded search, the first node has done so.
 pub(in crate::handlers) fn has_texts(call: &Call, trees: &[v1::Query]) -> bool {
     let has = |stage: &v1::Query| {
         matches!(&stage.kind, Some(Kind::Nearest(nearest)) if nearest.text.is_some())
+            || matches!(&stage.kind, Some(Kind::Rerank(rerank)) if !rerank.model.is_empty())
             || has_texts(call, &stage.inputs)
     };
     trees.iter().any(has) && call.forwarded().is_none()

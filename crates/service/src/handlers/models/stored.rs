@@ -1,6 +1,6 @@
 //! Reads the texts and vectors that the rows of a write have now, so that no text is embedded twice.
 
-use super::{Asking, is_null, model_of};
+use super::{Asking, is_null, model_of, sort_columns, text_of};
 use crate::convert;
 use crate::handlers::Service;
 use half::{bf16, f16};
@@ -95,6 +95,8 @@ impl Service {
         let (mut all, time) = (HashMap::new(), READ_TIME.min(cancel.cancel().time_left() / 4));
         let Some(ids) = &names.ids else { return all };
         let (database, name) = (&collection.database, &collection.spec.name);
+        let columns =
+            Vec::from_iter(model_of(column).sources().chain([&*column.name]).map(str::to_owned));
         let read = async {
             let reading = call.acting_as(Rpc::named("Rows.Get").expect("it is in the table"))?;
             for (key, rows) in names.by_tenant(rows) {
@@ -104,12 +106,13 @@ impl Service {
                         database: database.clone(),
                         collection: name.clone(),
                         ids: Some(asked.clone()),
-                        columns: vec![model_of(column).from.clone(), column.name.clone()],
+                        columns: columns.clone(),
                         options: Some(v1::ReadOptions { partial_ok: true, ..Default::default() }),
                         key: key.clone(),
                         with_versions: false,
                     };
-                    let found = self.get(&reading, request).await?.rows.unwrap_or_default();
+                    let mut found = self.get(&reading, request).await?.rows.unwrap_or_default();
+                    sort_columns(&mut found.columns, &columns);
                     let places: HashMap<_, _> =
                         convert::ids_of(Some(&asked)).into_iter().zip(rows).collect();
                     let found = convert::ids_of(found.ids.as_ref()).into_iter().zip(stored(&found));
@@ -130,15 +133,16 @@ impl Service {
     }
 }
 
-/// The rows of an answer with one column of texts and one of vectors.
+/// The rows of an answer with columns of texts and one of vectors.
 fn stored(rows: &v1::RowBatch) -> Vec<Stored> {
     let count = convert::ids_of(rows.ids.as_ref()).len();
-    let mut all = Vec::from_iter((0..count).map(|_| Stored { text: None, vector: Vec::new() }));
+    let mut all = Vec::from_iter((0..count).map(|row| Stored {
+        text: text_of(&rows.columns, row).map(Into::into),
+        vector: Vec::new(),
+    }));
     for v1::ColumnValues { values, nulls, .. } in &rows.columns {
         let given = all.iter_mut().enumerate().filter(|(row, _)| !is_null(nulls, *row));
-        if let Some(Values::Strings(texts)) = values {
-            given.for_each(|(row, stored)| stored.text = texts.values.get(row).cloned());
-        } else if let Some(Values::Vectors(vectors)) = values
+        if let Some(Values::Vectors(vectors)) = values
             && let Some(Data::Packed(bytes)) = &vectors.data
         {
             let floats = [ElementType::F32, ElementType::F16, ElementType::Bf16];

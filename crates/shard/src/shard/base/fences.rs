@@ -141,7 +141,10 @@ impl Base {
 
     /// Publishes the settings that follow from the catalogue and the last fence.
     pub(super) fn put_in_force(&self, fences: &Fences) {
-        self.recipes.store(Arc::new(Recipe::all(&fences.declared.schema)));
+        let schema = &fences.declared.schema;
+        self.recipes.store(Arc::new(
+            Recipe::all(schema).into_iter().chain(Recipe::successors(schema)).collect(),
+        ));
         let multi = fences.declared.schema.multi_columns().map(|(column, kind)| (column.id, kind));
         self.multi_columns.store(Arc::new(multi.collect()));
         self.settings.store(self.behind(fences.at(u64::MAX), &fences.declared));

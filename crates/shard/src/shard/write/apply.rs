@@ -347,6 +347,12 @@ fn apply_rows(
         }
         kept.push(row);
     }
+    // The write's own rows are gone by now, and not added yet.
+    let others = guard.replaced.as_ref().map(|filter| passing(state, filter)).unwrap_or_default();
+    for (ordinal, place) in (chunk.len()..).zip(others) {
+        state.remove(place, Version { index, ordinal });
+        outcome.deleted += 1;
+    }
     (outcome, kept)
 }
 

@@ -33,7 +33,7 @@ pub(crate) struct State {
     /// replayed from the log.
     pub(crate) durable: u64,
     /// The index of the last write that needed each of the levels of the log.
-    pub(crate) last_extended: [u64; 3],
+    pub(crate) last_extended: [u64; 4],
     /// The index of the last update that copied values which a merge may take to the store, without
     /// carrying them.
     pub(crate) last_uncarried: u64,
@@ -115,7 +115,7 @@ impl State {
             requests,
             applied,
             durable: applied.index,
-            last_extended: [0; 3],
+            last_extended: [0; _],
             last_uncarried: 0,
             is_freeze_due: false,
             first_change: None,

@@ -37,7 +37,9 @@ impl Shard {
         let cancel = Cancel::new(Arc::clone(clock), Some(clock.now() + time)).within(caller);
         let tried = match &write {
             Write::Rows { chunk, guard, .. } => {
+                let on_all = |filter: &CompiledFilter| try_on_all(filter, &self.view(), &cancel);
                 self.try_condition((0..chunk.len()).map(|row| chunk.rows.name(row)), guard, &cancel)
+                    .and_then(|()| guard.replaced.as_deref().map_or(Ok(()), on_all))
             }
             Write::Delete { ids, guard } => {
                 self.try_condition(RowNames::new(ids, guard.key.as_ref()).iter(), guard, &cancel)

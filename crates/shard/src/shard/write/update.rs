@@ -85,22 +85,30 @@ fn unchanged(
     (update, targets): (&Updated, Targets),
     settings: &Settings,
 ) -> Targets {
-    let Some((id, texts)) = &update.source else { return targets };
-    // A replay must find the column, even if it was dropped since. Replicas forget it at its fence.
-    state.reads(index, std::iter::once(*id));
+    if update.sources.is_empty() {
+        return targets;
+    }
+    // A replay must find the columns, even if they were dropped since. Replicas forget them at their fence.
+    state.reads(index, update.sources.iter().map(|(id, _)| *id));
     let dropped = settings.dropped.iter().filter(|_| update.copies_dropped);
-    let column = update.schema.columns().iter().chain(dropped).find(|column| column.id == *id);
+    let columns = update.schema.columns().iter().chain(dropped);
     let default = |of: &Column| columns::constant(ScalarType::String, of.default.as_ref(), 1);
-    let default = column.map(default);
+    let default = |id: &ColumnId| columns.clone().find(|column| column.id == *id).map(default);
+    let defaults = Vec::from_iter(update.sources.iter().map(|(id, _)| default(id)));
     let mut kept = Targets { missing: targets.missing, ..Targets::default() };
     for (place, value) in targets.places.into_iter().zip(targets.values) {
         let (own, _) = state.source(place);
         let has_vector = update.vectors.iter().any(|(id, _)| own.has_vectors(*id));
         let (rows, row) = far.source(state.source(place));
-        let text = default.as_ref().map(|default| {
-            rows.scalars(*id).map_or_else(|| default.clone(), |all| all.slice(row as usize, 1))
-        });
-        if !has_vector && text.is_some_and(|text| *text == *texts.slice(value as usize, 1)) {
+        let is_same = |((id, texts), default): (&(ColumnId, ArrayRef), &Option<ArrayRef>)| {
+            let stored = |default: &ArrayRef| {
+                rows.scalars(*id).map_or_else(|| default.clone(), |all| all.slice(row as usize, 1))
+            };
+            default
+                .as_ref()
+                .is_some_and(|default| *stored(default) == *texts.slice(value as usize, 1))
+        };
+        if !has_vector && update.sources.iter().zip(&defaults).all(is_same) {
             kept.places.push(place);
             kept.values.push(value);
         } else {

@@ -10,6 +10,7 @@ fn embedded() -> Column {
         fingerprint: String::new(),
         model: "mini".into(),
         from: "body".into(),
+        also_from: Vec::new(),
         own_name: "Mini".into(),
         query_prefix: String::new(),
         row_prefix: String::new(),

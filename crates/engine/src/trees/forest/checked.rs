@@ -1,0 +1,140 @@
+//! A stage that has passed validation.
+
+use std::cmp::Ordering;
+use std::collections::HashMap;
+
+use vicinal_postings::{Bm25, SparseVector};
+use vicinal_segment::{MultiQuery, Recipe, RowName};
+use vicinal_text::Query;
+use vicinal_types::{Column, Effort, Metric, Nearer, VectorInput};
+
+use super::{Diverse, Examples, Formula, Order};
+use crate::request::trees::FuseMethod;
+use crate::trees::format::Row;
+
+/// A stage whose names and defaults are resolved.
+pub(in crate::trees) struct Checked {
+    pub(in crate::trees) action: Action,
+    /// What the vector of its action is made from, if it is a recommendation.
+    pub(in crate::trees) examples: Option<Box<Examples>>,
+    pub(in crate::trees) inputs: Vec<usize>,
+    /// The number of its filter, which includes those above it.
+    pub(in crate::trees) filter: usize,
+    pub(in crate::trees) depth: usize,
+    /// Whether that rises while groups are missing.
+    pub(in crate::trees) grows: bool,
+    /// Whether a fusion reads its rows.
+    pub(in crate::trees) is_fused: bool,
+    pub(in crate::trees) name: String,
+    pub(in crate::trees) weight: f32,
+    pub(in crate::trees) radius: Option<f32>,
+    pub(in crate::trees) is_top: bool,
+    /// Whether hits show its scores.
+    pub(in crate::trees) is_shown: bool,
+}
+
+pub(in crate::trees) enum Action {
+    Dense {
+        column: String,
+        metric: Metric,
+        vector: VectorInput,
+        effort: Effort,
+    },
+    Sparse(Recipe, SparseVector, Effort),
+    Multi(MultiQuery, Effort),
+    Text(Recipe, Box<Text>),
+    Fuse(FuseMethod),
+    Formula(Box<Formula>),
+    Diverse(Box<Diverse>),
+    /// Without scores, the rows keep those of the input.
+    Rerank(Option<HashMap<RowName, f32>>),
+    Order(Box<Order>),
+}
+
+pub(in crate::trees) struct Text {
+    pub(in crate::trees) query: Query,
+    pub(in crate::trees) bm25: Bm25,
+    pub(in crate::trees) words_min: usize,
+    /// The number of the filter for the rows that count.
+    pub(in crate::trees) scope: usize,
+    /// The number of the stage's filter without those of the facets.
+    pub(in crate::trees) loose: usize,
+    pub(in crate::trees) role: Role,
+}
+
+/// What a text does for its tree.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::trees) enum Role {
+    Ranks,
+    /// An order reads its matches and its scores, so it only counts its words.
+    IsOrdered,
+    /// The same for a blank text.
+    MatchesAll,
+}
+
+impl Checked {
+    pub(in crate::trees) fn nearer(&self) -> Nearer {
+        match &self.action {
+            Action::Dense { metric, .. } => Nearer::of(*metric),
+            Action::Order(order) => order.nearer,
+            Action::Sparse(..)
+            | Action::Multi(..)
+            | Action::Text(..)
+            | Action::Fuse(_)
+            | Action::Formula(_)
+            | Action::Rerank(_)
+            | Action::Diverse(_) => Nearer::Higher,
+        }
+    }
+
+    /// One of its scores as a number that is greater for better rows.
+    pub(in crate::trees) fn merit(&self, score: f32) -> f32 {
+        if self.nearer() == Nearer::Higher { score } else { -score }
+    }
+
+    /// The order of its rows.
+    pub(in crate::trees) fn order(&self, a: &Row, b: &Row) -> Ordering {
+        let by_merit = || {
+            self.merit(b.score())
+                .total_cmp(&self.merit(a.score()))
+                .then(b.rest().total_cmp(&a.rest()))
+        };
+        let first = if self.is_order() { a.order_key().cmp(b.order_key()) } else { by_merit() };
+        first.then_with(|| a.id.cmp(&b.id))
+    }
+
+    pub(in crate::trees) fn is_order(&self) -> bool {
+        matches!(self.action, Action::Order(_))
+    }
+
+    /// Whether a score is within its radius.
+    pub(in crate::trees) fn reaches(&self, score: f32) -> bool {
+        self.radius.is_none_or(|radius| self.merit(score) > self.merit(radius))
+    }
+
+    pub(in crate::trees) fn text(&self) -> Option<(&Recipe, &Text)> {
+        if let Action::Text(recipe, text) = &self.action { Some((recipe, text)) } else { None }
+    }
+
+    /// The column of its examples, or the one in which its rows are to differ.
+    pub(in crate::trees) fn read_column(&self) -> Option<&Column> {
+        if let Action::Diverse(diverse) = &self.action {
+            return Some(&diverse.column);
+        }
+        self.examples.as_ref().map(|examples| &examples.column)
+    }
+
+    /// The name of its column or index.
+    pub(in crate::trees) fn target(&self) -> &str {
+        match &self.action {
+            Action::Dense { column, .. } => column,
+            Action::Sparse(recipe, ..) | Action::Text(recipe, _) => &recipe.name,
+            Action::Multi(query, _) => &query.name,
+            Action::Fuse(_) => "fuse",
+            Action::Formula(_) => "formula",
+            Action::Diverse(_) => "diverse",
+            Action::Rerank(_) => "rerank",
+            Action::Order(_) => "order",
+        }
+    }
+}

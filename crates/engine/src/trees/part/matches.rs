@@ -1,0 +1,215 @@
+//! Finds all rows that the texts of a tree match, and counts them by their values.
+
+use std::sync::Arc;
+
+use vicinal_postings::Asked;
+use vicinal_segment::{Labels, Passing, Rows, Shelf, Slices};
+use vicinal_types::limits::GROUP_BYTES_MAX;
+use vicinal_types::{Bitmap, Cancel, ErrorKind, Result};
+
+use super::{Job, PartSearch};
+use crate::reads::aggregate::KeyColumn;
+use crate::trees::facets::{keep_first, summed};
+use crate::trees::forest::{Action, CheckedFacet, NO_FILTER, Role};
+use crate::trees::format::{self, Reply, Tally, Work};
+
+/// About the time for a match: to find it, in a facet, and in a key of an order.
+const MATCH_NANOS: u64 = 2;
+const FACET_NANOS: u64 = 5;
+const KEY_NANOS: u64 = 30;
+
+/// The values of a facet in some rows, and the matches of each.
+type Counts = (Arc<Labels>, Vec<u32>);
+
+impl PartSearch {
+    /// About the time to count and order the matches of one tree.
+    pub(super) fn matches_nanos(&self) -> Result<u64> {
+        let forest = &self.forest;
+        let mut each =
+            forest.facets.as_ref().map_or(0, |all| MATCH_NANOS + FACET_NANOS * all.len() as u64);
+        if let Action::Order(order) = &forest.stages[forest.trees[0].end - 1].action {
+            each += KEY_NANOS + order.keys.first().map_or(0, |key| key.row_nanos());
+        }
+        let texts = forest.sources[0]
+            .texts
+            .iter()
+            .filter(|_| each > 0)
+            .filter_map(|at| forest.stages[*at].text());
+        let mut rows = 0;
+        for ((recipe, text), segment) in
+            texts.flat_map(|text| self.view.segments.iter().map(move |of| (text, of)))
+        {
+            let is_known = text.role != Role::MatchesAll
+                && text.query.patterns().len() == 0
+                && segment.waiting_bytes(recipe) == 0;
+            let slices = is_known.then(|| {
+                Slices::of(segment, (recipe, Asked::Words(&text.query)), &Cancel::never())
+            });
+            rows += slices
+                .transpose()?
+                .map_or(u64::MAX, |of| of.listed_rows(&text.query))
+                .min(segment.live_count());
+        }
+        Ok(rows * each)
+    }
+}
+
+impl Job<'_> {
+    /// The rows of a segment that the texts of the task's tree match. `is_loose` leaves out the facets' filters.
+    pub(super) fn text_matches(&self, at: usize, is_loose: bool) -> Result<Bitmap> {
+        let (forest, segment, cancel) =
+            (&self.part.forest, &self.view.segments[at], &self.part.cancel);
+        let (len, mut all) = (segment.row_count() as usize, None::<Bitmap>);
+        for stage in forest.sources[forest.tree_of(self.task.stage)]
+            .texts
+            .iter()
+            .map(|at| &forest.stages[*at])
+        {
+            let (recipe, text) = stage.text().ok_or_else(format::unfit)?;
+            let passing = self.passing(if is_loose { text.loose } else { stage.filter }, at)?;
+            if passing.count == 0 {
+                continue;
+            }
+            let mut rows = Bitmap::new(len);
+            if text.role == Role::MatchesAll {
+                rows = rows.inverted();
+            } else {
+                let slices = Slices::of(segment, (recipe, Asked::Words(&text.query)), cancel)?;
+                slices.add_matches(&text.query, text.words_min, &mut rows, cancel)?;
+            }
+            restrict(&mut rows, &passing);
+            all.inspect(|all| rows.unite(all));
+            all = Some(rows);
+        }
+        Ok(all.unwrap_or_else(|| Bitmap::new(len)))
+    }
+
+    /// Counts the matches of the texts, or the task's other rows.
+    pub(super) fn tally(&self) -> Result<Reply> {
+        let forest = &self.part.forest;
+        let facets = forest.facets.as_ref().ok_or_else(format::unfit)?;
+        let given = (self.task.work == Work::TallyRows)
+            .then(|| self.sets_of(self.task.rows.iter().filter_map(|row| row.place)));
+        let segments = self.threads.map(self.view.segments.len(), |at| {
+            if given.as_ref().is_some_and(|given| given[at].count == 0) {
+                return Ok(None);
+            }
+            self.in_time(at, || {
+                let mut rows = self.text_matches(at, true)?;
+                if let Some(given) = &given {
+                    rows = rows.inverted();
+                    restrict(&mut rows, &given[at]);
+                }
+                self.tally_segment(at, &rows, facets)
+            })
+        })?;
+        // If no other counts will be added, only the first values are copied.
+        let is_all = !self.part.live.shards.is_part()
+            && forest.sources[forest.tree_of(self.task.stage)].handed.is_empty();
+        let mut tally = Tally {
+            total: segments.iter().flatten().map(|(total, _)| total).sum(),
+            facets: Vec::new(),
+        };
+        for (nth, facet) in facets.iter().enumerate() {
+            let mut all = Vec::new();
+            for (labels, counts) in segments.iter().flatten().flat_map(|(_, facets)| &facets[nth]) {
+                let found = labels.values.iter().zip(counts).filter(|(_, rows)| **rows > 0);
+                all.extend(
+                    found.filter_map(|(value, rows)| Some((value.as_ref()?, u64::from(*rows)))),
+                );
+            }
+            let mut all = summed(&facet.asked, all)?;
+            let count = all.len();
+            if is_all {
+                keep_first(&facet.asked, &mut all);
+            }
+            tally.facets.push((
+                all.iter().map(|(value, rows)| ((*value).clone(), *rows)).collect(),
+                count - all.len(),
+            ));
+        }
+        Ok(Reply { tallies: vec![tally], ..Reply::default() })
+    }
+
+    /// The total of a segment, and for each facet the counts of its blocks.
+    fn tally_segment(
+        &self,
+        at: usize,
+        matches: &Bitmap,
+        facets: &[CheckedFacet],
+    ) -> Result<(u64, Vec<Vec<Counts>>)> {
+        let chosen = facets.iter().filter(|facet| facet.filter != NO_FILTER);
+        let chosen = chosen
+            .map(|facet| Ok((facet.filter, self.passing(facet.filter, at)?)))
+            .collect::<Result<Vec<_>>>()?;
+        let without = |own: usize| {
+            let mut rows = matches.clone();
+            chosen
+                .iter()
+                .filter(|(filter, _)| *filter != own)
+                .for_each(|(_, passing)| restrict(&mut rows, passing));
+            Vec::from_iter(rows.iter())
+        };
+        if facets.is_empty() {
+            return Ok((matches.count() as u64, Vec::new()));
+        }
+        let (strict, mut all) = (without(NO_FILTER), Vec::new());
+        for facet in facets {
+            let loose = (facet.filter != NO_FILTER).then(|| without(facet.filter));
+            let (mut rest, mut counts) = (&loose.as_ref().unwrap_or(&strict)[..], Vec::new());
+            for block @ (first, _, rows) in self.view.segments[at].shelves() {
+                if let Some(own @ [_, ..]) =
+                    rest.split_off(..rest.partition_point(|row| *row < first + rows.len()))
+                {
+                    counts.push(self.tally_block(facet, block, own)?);
+                }
+            }
+            all.push(counts);
+        }
+        Ok((strict.len() as u64, all))
+    }
+
+    fn tally_block(
+        &self,
+        facet: &CheckedFacet,
+        block: (u32, &Shelf, &Rows),
+        asked: &[u32],
+    ) -> Result<Counts> {
+        let (PartSearch { live, resources, cancel, .. }, (first, shelf, rows)) = (self.part, block);
+        let labels_of = |some: &mut dyn Iterator<Item = u32>| {
+            let column =
+                KeyColumn::new(&live.info.spec.schema, &facet.asked.by, &facet.asked.bounds)?;
+            column.labels(rows, some, &resources.group_texts(GROUP_BYTES_MAX), cancel)
+        };
+        let kept =
+            shelf.labels.get(
+                &facet.key,
+                [asked.len(), rows.len() as usize],
+                || match labels_of(&mut (0..rows.len())) {
+                    Err(error) if error.kind() == ErrorKind::Invalid => Ok(None),
+                    made => made.map(Some),
+                },
+            )?;
+        let (mut own, is_of_all) = (asked.iter().map(|row| row - first), kept.is_some());
+        let labels = kept.map_or_else(|| labels_of(&mut own).map(Arc::new), Ok)?;
+        let mut counts = vec![0; labels.values.len()];
+        if is_of_all {
+            labels.count(own, &mut counts)
+        } else {
+            labels.count((0..).take(asked.len()), &mut counts)
+        }
+        Ok((labels, counts))
+    }
+}
+
+/// Keeps those of some rows of a segment that pass.
+fn restrict(rows: &mut Bitmap, passing: &Passing) {
+    match passing.rows.as_deref() {
+        _ if passing.count == 0 => *rows = Bitmap::new(rows.len()),
+        Some(all) if all.len() == rows.len() => rows.intersect(all),
+        Some(all) => {
+            rows.intersect(&all.cut(0, u32::try_from(rows.len()).expect("rows have 32 bits")))
+        }
+        None => {}
+    }
+}

@@ -1,0 +1,205 @@
+//! Finds the first matches in the order of some keys.
+//!
+//! A key is computed only for the rows that the keys before it have not ruled out.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use vicinal_filter::{ColumnRef, Columns, OrderKey, watched};
+use vicinal_postings::{Asked, TextQuery};
+use vicinal_segment::{NameRef, Passing, Rows, Slices, columns};
+use vicinal_types::{Bitmap, Result};
+
+use super::Job;
+use super::formula::unanswered;
+use crate::paging::top_n::TopN;
+use crate::trees::forest::{Order, Role};
+use crate::trees::format::{self, Load, Packed, Reply, Row};
+
+/// The rows whose keys are computed together.
+const WINDOW_ROWS: u32 = 4_096;
+
+/// The scores of some ascending rows of a segment.
+type Scores<'a> = &'a dyn Fn(&[u32]) -> Vec<Option<f32>>;
+
+/// The first rows of one segment so far.
+struct Walk<'a> {
+    job: &'a Job<'a>,
+    keys: &'a [OrderKey],
+    scores: Scores<'a>,
+    /// The keys, name and number of each.
+    first: TopN<(Vec<u8>, NameRef<'a>, u32)>,
+    /// The rows of a window with their keys. Those that are ruled out keep their memory.
+    batch: Vec<(usize, Vec<u8>)>,
+}
+
+impl Job<'_> {
+    /// Orders the matches of the texts, or the given rows of each segment.
+    pub(super) fn order(&self, order: &Order, among: Option<&[Passing]>) -> Result<Reply> {
+        let (forest, schema) = (&self.part.forest, &self.part.live.info.spec.schema);
+        if self.is_only_planned() {
+            return Ok(Reply::default());
+        }
+        let other_time = self.task.now.filter(|now| *now != forest.now);
+        let other = other_time
+            .map(|now| Order::new(&order.written, schema, now, order.nearer))
+            .transpose()?;
+        let keys = &other.as_ref().unwrap_or(order).keys;
+        let given = HashMap::<_, _>::from_iter(self.task.rows.iter().filter_map(|row| {
+            let Load::Scores(scores) = row.load.as_deref()? else { return None };
+            Some((row.place?, f32::from_bits((*scores.first()?)?)))
+        }));
+        let text = forest.stages[self.stage.inputs[0]]
+            .text()
+            .filter(|(_, text)| text.role == Role::IsOrdered);
+        if text.is_some_and(|(_, text)| {
+            text.query.words().len() != self.task.statistics.word_rows.len()
+        }) {
+            return Err(format::unfit());
+        }
+        let of_segment = |at: usize| {
+            if let Some(among) = among {
+                let scores =
+                    |rows: &[u32]| rows.iter().map(|row| given.get(&(at, *row)).copied()).collect();
+                return among[at]
+                    .rows
+                    .as_ref()
+                    .map(|rows| self.first_of(at, rows, keys, &scores))
+                    .transpose();
+            }
+            self.in_time(at, || {
+                let rows = &self.text_matches(at, false)?;
+                let Some((recipe, text)) = text else {
+                    return self.first_of(at, rows, keys, &|rows| vec![None; rows.len()]);
+                };
+                let slices = Slices::of(
+                    &self.view.segments[at],
+                    (recipe, Asked::Words(&text.query)),
+                    &self.part.cancel,
+                )?;
+                let text = TextQuery {
+                    query: &text.query,
+                    statistics: &self.task.statistics,
+                    bm25: text.bm25,
+                    words_min: text.words_min,
+                };
+                self.first_of(at, rows, keys, &|rows| {
+                    slices.scores(&text, rows).into_iter().map(Some).collect()
+                })
+            })
+        };
+        let mut rows = Vec::from_iter(
+            self.threads.map(self.view.segments.len(), of_segment)?.into_iter().flatten().flatten(),
+        );
+        rows.sort_unstable_by(|a, b| self.stage.order(a, b));
+        rows.truncate(self.depth);
+        Ok(Reply { rows, ..Reply::default() })
+    }
+
+    fn first_of(
+        &self,
+        at: usize,
+        matches: &Bitmap,
+        keys: &[OrderKey],
+        scores: Scores<'_>,
+    ) -> Result<Vec<Row>> {
+        let mut walk =
+            Walk { job: self, keys, scores, first: TopN::new(self.depth), batch: Vec::new() };
+        for (first, _, rows) in self.view.segments[at].shelves() {
+            for start in (0..rows.len()).step_by(WINDOW_ROWS as usize) {
+                let window = start..rows.len().min(start + WINDOW_ROWS);
+                walk.window(rows, first, &window, &matches.cut(first + start, window.end - start))?;
+            }
+        }
+        let mut first = walk.first.into_sorted();
+        first.sort_unstable_by_key(|(.., row)| *row);
+        let scores = scores(&Vec::from_iter(first.iter().map(|(.., row)| *row)));
+        let row = |((key, _, row), score): ((Vec<u8>, _, u32), Option<f32>)| {
+            let mut row = self.row((at, row), score.unwrap_or_default());
+            row.load = Some(Box::new(Load::Order(Packed(key.into()))));
+            row
+        };
+        Ok(first.into_iter().zip(scores).map(row).collect())
+    }
+
+    /// The values that a key reads in some rows of a block.
+    fn values_of(&self, key: &OrderKey, rows: &Rows, window: &Range<u32>) -> Result<Columns> {
+        let (start, mut values) = (window.start as usize, Columns::new(window.len()));
+        if key.columns().contains(&ColumnRef::Id) {
+            values
+                .insert(ColumnRef::Id, rows.ids.slice(start, window.len()))
+                .map_err(unanswered)?;
+        }
+        for (column, scalar, _) in self.part.live.info.spec.schema.scalars() {
+            let read = ColumnRef::Column(column.id);
+            match key.columns().contains(&read).then(|| rows.scalars(column.id)) {
+                Some(Some(array)) => values.insert(read, array.slice(start, window.len())),
+                Some(None) => values
+                    .insert_repeated(read, columns::constant(scalar, column.default.as_ref(), 1)),
+                None => Ok(()),
+            }
+            .map_err(unanswered)?;
+        }
+        Ok(values)
+    }
+}
+
+impl<'a> Walk<'a> {
+    /// Offers the matches among some rows of a block, which begins at `first` in its segment.
+    fn window(
+        &mut self,
+        rows: &'a Rows,
+        first: u32,
+        window: &Range<u32>,
+        matches: &Bitmap,
+    ) -> Result<()> {
+        let (job, mut count) = (self.job, matches.count());
+        let is_late = job.part.forest.common.partial_ok && job.task.work.is_by_id();
+        let until = if is_late { job.overtime() } else { job.part.cancel.clone() };
+        until.check()?;
+        self.batch.resize_with(count.max(self.batch.len()), Default::default);
+        for ((row, key), found) in self.batch.iter_mut().zip(matches.iter()) {
+            *row = found as usize;
+            key.clear();
+        }
+        let in_block = |row: usize| window.start + u32::try_from(row).expect("a window is short");
+        for key in self.keys {
+            let (batch @ [_, ..], mut scores) = (&mut self.batch[..count], [Vec::new()]) else {
+                break;
+            };
+            if key.reads_score() {
+                scores[0].resize(window.len(), None);
+                let found = (self.scores)(&Vec::from_iter(
+                    batch.iter().map(|(row, _)| first + in_block(*row)),
+                ));
+                batch.iter().zip(found).for_each(|((row, _), score)| scores[0][*row] = score);
+            }
+            let (values, each) =
+                (job.values_of(key, rows, window)?, batch.iter_mut().map(|(row, key)| (*row, key)));
+            watched(&until, || key.append(&values, &scores, each))?.map_err(unanswered)?;
+            let (end, mut kept) = (self.first.end().map(|end| &end.0), 0);
+            for at in 0..count {
+                // What a key begins with comes before it.
+                if end.is_none_or(|end| batch[at].1 <= *end) {
+                    batch.swap(kept, at);
+                    kept += 1;
+                }
+            }
+            count = kept;
+        }
+        let after = job
+            .part
+            .forest
+            .cursor()
+            .and_then(|cursor| Some((cursor.key.as_ref()?, cursor.id.borrowed())));
+        for (row, key) in &self.batch[..count] {
+            let own = (key, rows.name(in_block(*row)));
+            if after.is_none_or(|after| own > after)
+                && self.first.end().is_none_or(|end| own < (&end.0, end.1))
+            {
+                self.first.offer((key.clone(), own.1, first + in_block(*row)));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,298 @@
+//! Analyses the items of a query, and makes conditions of them.
+
+use super::syntax::{Body, Item, Sign};
+use super::{Condition, QueryError, QueryWord, Reading, Rules};
+use crate::analyser::Spelling;
+use crate::pattern::{Leeway, Pattern, edits_of};
+use crate::phrase::Phrase;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use vicinal_types::limits::PHRASE_SLOP_MAX;
+
+/// What a typo or a completion counts, and what a synonym does, if some row has the typed word itself.
+const GUESS_SHARE: f64 = 0.25;
+const SYNONYM_SHARE: f64 = 0.75;
+
+pub(super) struct Builder<'a> {
+    rules: &'a Rules<'a>,
+    text: &'a str,
+    pub(super) words: BTreeMap<String, QueryWord>,
+    pub(super) patterns: BTreeMap<String, Pattern>,
+    pub(super) typed: BTreeMap<String, (String, f64)>,
+    pub(super) marks: BTreeSet<Condition>,
+}
+
+/// What an item takes over from those around it.
+#[derive(Clone, Copy)]
+pub(super) struct How {
+    pub(super) reading: Reading,
+    /// False under a minus.
+    pub(super) is_scored: bool,
+    pub(super) column: Option<usize>,
+}
+
+/// The items of one level.
+#[derive(Default)]
+pub(super) struct Clause {
+    units: Vec<Condition>,
+    /// The stop words, which are units if there are no others.
+    stopped: Vec<Condition>,
+    required: Vec<Condition>,
+    excluded: Vec<Condition>,
+}
+
+/// A word of the query's text.
+struct Token {
+    spellings: Vec<Spelling>,
+    position: u32,
+    /// If it is a whole name: its parts.
+    parts: usize,
+    is_extra: bool,
+    leeway: Leeway,
+    is_stop_word: bool,
+    synonyms: BTreeSet<Phrase>,
+    /// What it makes with its neighbours.
+    joined: BTreeSet<Phrase>,
+}
+
+impl Clause {
+    /// Its units, and what is required and excluded.
+    pub(super) fn settled(
+        self,
+        marks: &mut BTreeSet<Condition>,
+    ) -> (Vec<Condition>, Vec<Condition>, Vec<Condition>) {
+        if self.units.is_empty() {
+            marks.extend(self.stopped.iter().cloned());
+            return (self.stopped, self.required, self.excluded);
+        }
+        (self.units, self.required, self.excluded)
+    }
+}
+
+impl<'a> Builder<'a> {
+    pub(super) fn new(rules: &'a Rules<'a>, text: &'a str) -> Self {
+        let (words, patterns, typed, marks) = Default::default();
+        Self { rules, text, words, patterns, typed, marks }
+    }
+
+    pub(super) fn clause(&mut self, items: &[Item], outer: How) -> Result<Clause, QueryError> {
+        let mut clause = Clause::default();
+        let has_columns = self.rules.has_positions && self.rules.columns.len() > 1;
+        for Item { sign, column, body } in items {
+            let mut how = How { column: column.filter(|_| has_columns).or(outer.column), ..outer };
+            if *sign == Sign::Minus || matches!(body, Body::Quoted(..)) {
+                how.reading = Reading { has_typos: false, ends_in_prefix: false, ..how.reading };
+                how.is_scored &= *sign != Sign::Minus;
+            }
+            let (whole, units) = match body {
+                Body::Words(bytes) if *sign == Sign::None => {
+                    self.add_words(bytes, how, &mut clause);
+                    continue;
+                }
+                Body::Quoted(_, slop) if *slop > PHRASE_SLOP_MAX => {
+                    return Err(QueryError::Slop(*slop));
+                }
+                Body::Words(bytes) => self.phrase(bytes, 0, how),
+                Body::Quoted(bytes, slop) => self.phrase(bytes, *slop, how),
+                Body::Either(all) => {
+                    let each =
+                        all.iter().map(|item| self.condition(std::slice::from_ref(item), how));
+                    let any =
+                        Vec::from_iter(each.collect::<Result<Vec<_>, _>>()?.into_iter().flatten());
+                    let any = (!any.is_empty()).then_some(Condition::Any(any));
+                    (any.clone(), Vec::from_iter(any))
+                }
+                Body::Brackets(all) => {
+                    let whole = self.condition(all, how)?;
+                    (whole.clone(), Vec::from_iter(whole))
+                }
+            };
+            match sign {
+                Sign::Minus => clause.excluded.extend(whole),
+                Sign::Plus => clause.required.extend(whole),
+                Sign::None => {}
+            }
+            clause.units.extend(units.into_iter().filter(|_| *sign != Sign::Minus));
+        }
+        Ok(clause)
+    }
+
+    /// What some items ask of a row together. None if they have no word that it should have.
+    fn condition(&mut self, items: &[Item], how: How) -> Result<Option<Condition>, QueryError> {
+        let mut unshown = BTreeSet::new();
+        let clause = self.clause(items, how)?;
+        let (units, mut all, none) =
+            clause.settled(if how.is_scored { &mut self.marks } else { &mut unshown });
+        if units.is_empty() {
+            return Ok(None);
+        } else if how.reading.needs_all {
+            all.extend(units);
+        } else if all.is_empty() {
+            all.push(Condition::Any(units));
+        }
+        all.sort_unstable();
+        all.dedup();
+        Ok(Some(Condition::All(all, none)))
+    }
+
+    fn add_words(&mut self, bytes: &Range<usize>, how: How, clause: &mut Clause) {
+        let mut tokens = self.tokens(bytes, how.reading);
+        self.look_up(&mut tokens);
+        self.join_neighbours(&mut tokens);
+        for token in &tokens {
+            let key = self.key_of(token, how, how.column.is_some());
+            let word = match how.column {
+                // Only the keys of phrases are known without a score.
+                None if how.is_scored => Condition::Word(key),
+                column => Condition::Phrase(Phrase { column, ..Phrase::new(vec![(key, 0)]) }),
+            };
+            if token.is_stop_word {
+                clause.stopped.push(word);
+            } else if token.parts > 0 || !token.is_extra {
+                self.marks.extend(how.is_scored.then(|| word.clone()));
+                add_unit(&mut clause.units, word, token.parts);
+            }
+        }
+    }
+
+    /// Some words in their order, and their units.
+    fn phrase(
+        &mut self,
+        bytes: &Range<usize>,
+        slop: u32,
+        how: How,
+    ) -> (Option<Condition>, Vec<Condition>) {
+        let mut tokens = self.tokens(bytes, how.reading);
+        let count = tokens.iter().filter(|token| !token.is_extra).count();
+        tokens.iter_mut().for_each(|token| token.leeway.has_typos &= count == 1);
+        let (mut phrase, mut units) =
+            (Phrase { slop, column: how.column, ..Phrase::new(Vec::new()) }, Vec::new());
+        for token in
+            tokens.iter().filter(|token| how.is_scored || token.parts > 0 || !token.is_extra)
+        {
+            let (key, end) =
+                (self.key_of(token, how, count > 1 || how.column.is_some()), phrase.words.len());
+            match token.parts {
+                0 if token.is_extra => continue,
+                0 => phrase.words.push((key.clone(), token.position)),
+                parts => phrase.names.push((key.clone(), [end - parts, end])),
+            }
+            add_unit(&mut units, Condition::Word(key), token.parts);
+        }
+        let phrase = (count > 0).then_some(Condition::Phrase(phrase));
+        self.marks.extend(phrase.clone().filter(|_| how.is_scored));
+        (phrase, units)
+    }
+
+    fn tokens(&self, bytes: &Range<usize>, reading: Reading) -> Vec<Token> {
+        let (text, mut tokens) = (&self.text[bytes.clone()], Vec::new());
+        self.rules.analyser.each_word(text, &mut |word| {
+            let after = &text[word.bytes.end..];
+            // The star of `2*3` is a stray one.
+            let has_star =
+                after.strip_prefix('*').is_some_and(|it| !it.starts_with(char::is_alphanumeric));
+            let is_last = bytes.start + word.bytes.end == self.text.len();
+            let is_prefix = reading.has_syntax && has_star || reading.ends_in_prefix && is_last;
+            let own = Spelling { text: word.text.to_owned(), folded: word.folded.to_owned() };
+            tokens.push(Token {
+                spellings: [own].into_iter().chain(word.spellings.iter().cloned()).collect(),
+                position: word.position,
+                parts: word.parts as usize,
+                is_extra: word.is_extra,
+                leeway: Leeway { is_prefix, has_typos: reading.has_typos },
+                is_stop_word: false,
+                synonyms: BTreeSet::new(),
+                joined: BTreeSet::new(),
+            });
+        });
+        tokens
+    }
+
+    /// Finds the stop words and the synonyms. Each word of a term gets all synonyms of that term.
+    fn look_up(&self, tokens: &mut [Token]) {
+        let Some(lexicon) = self.rules.lexicon else { return };
+        let main = Vec::from_iter((0..tokens.len()).filter(|at| !tokens[*at].is_extra));
+        let words = Vec::from_iter(main.iter().map(|at| tokens[*at].spellings[0].text.clone()));
+        for first in 0..main.len() {
+            for (count, synonyms) in lexicon.synonyms(&words[first..]) {
+                main[first..first + count]
+                    .iter()
+                    .for_each(|at| tokens[*at].synonyms.extend(synonyms.iter().cloned()));
+            }
+        }
+        let mut parts_left = 0_usize;
+        for token in tokens.iter_mut().rev() {
+            for other in token.spellings.iter().skip(usize::from(token.parts == 0)) {
+                let own = lexicon.synonyms(std::slice::from_ref(&other.text));
+                token.synonyms.extend(own.flat_map(|(_, synonyms)| synonyms).cloned());
+            }
+            let is_alone = parts_left == 0 && !token.is_extra && !token.leeway.is_prefix;
+            parts_left = token.parts.max(parts_left.saturating_sub(1));
+            token.is_stop_word = is_alone
+                && token.synonyms.is_empty()
+                && lexicon.is_stop_word(&self.rules.analyser, &token.spellings[0].folded);
+            token.leeway.has_typos &= !token.is_stop_word;
+        }
+    }
+
+    /// A space too many is one edit.
+    fn join_neighbours(&self, tokens: &mut [Token]) {
+        let may_join = |token: &Token| {
+            token.leeway.has_typos
+                && !token.is_extra
+                && token.spellings[0].folded.chars().all(char::is_alphabetic)
+        };
+        for at in (1..tokens.len()).filter(|_| !self.rules.analyser.is_first()) {
+            let both = &mut tokens[at - 1..=at];
+            if !both.iter().all(may_join) {
+                continue;
+            }
+            let joined =
+                String::from_iter(both.iter().map(|token| token.spellings[0].folded.as_str()));
+            if edits_of(&joined) > 0 {
+                let word = Phrase::new(vec![(self.rules.analyser.normal(&joined).into_owned(), 0)]);
+                both.iter_mut().for_each(|token| _ = token.joined.insert(word.clone()));
+            }
+        }
+    }
+
+    /// The key of a word, which is noted with its pattern and counted.
+    fn key_of(&mut self, token: &Token, how: How, is_in_phrase: bool) -> String {
+        let analyser = &self.rules.analyser;
+        let others = BTreeSet::from_iter(token.synonyms.union(&token.joined).cloned());
+        let pattern = Pattern::of(analyser, &token.spellings, token.leeway, &others);
+        let is_loose = pattern.as_ref().is_some_and(Pattern::is_loose);
+        let key = self.note(pattern, token, is_in_phrase);
+        if !how.is_scored {
+            return key;
+        }
+        let known = self.words.entry(key.clone()).or_insert(QueryWord { count: 0, is_extra: true });
+        (known.count, known.is_extra) = (known.count + 1, known.is_extra && token.is_extra);
+        if is_loose && !analyser.is_first() {
+            let strict =
+                Pattern::of(analyser, &token.spellings, Leeway::default(), &BTreeSet::new());
+            let typed = self.note(strict, token, false);
+            self.words.entry(typed.clone()).or_insert(QueryWord { count: 0, is_extra: true });
+            let share = if token.synonyms.is_empty() { GUESS_SHARE } else { SYNONYM_SHARE };
+            self.typed.insert(key.clone(), (typed, share));
+        }
+        key
+    }
+
+    fn note(&mut self, pattern: Option<Pattern>, token: &Token, is_in_phrase: bool) -> String {
+        let Some(pattern) = pattern else { return token.spellings[0].text.clone() };
+        let key = pattern.key();
+        self.patterns.entry(key.clone()).or_insert(pattern).is_in_phrase |= is_in_phrase;
+        key
+    }
+}
+
+/// A whole name takes the place of its parts, and is met by itself or by all of them.
+fn add_unit(units: &mut Vec<Condition>, word: Condition, parts: usize) {
+    let parts = units.split_off(units.len() - parts);
+    units.push(if parts.is_empty() {
+        word
+    } else {
+        Condition::Any(vec![Condition::All(parts, Vec::new()), word])
+    });
+}
