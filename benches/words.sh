@@ -2,7 +2,7 @@
 # Measures searches by words and sparse vectors. Run `make wheel` first, and nothing else meanwhile.
 #
 #   benches/words.sh quality PREFIX LANGUAGE   nDCG and recall by judgments, beside tantivy
-#   benches/words.sh speed PREFIX              build, size and searches, beside tantivy
+#   benches/words.sh speed PREFIX              build, size, searches and facets, beside tantivy
 #   benches/words.sh changes PREFIX            the cost of filters, deleted rows and writes
 #   benches/words.sh sparse                    made-up sparse vectors, beside scipy and Qdrant's engine
 #   benches/words.sh pruned PREFIX [ROWS]      BM25 weights as sparse vectors at recall 0.95, beside Seismic

@@ -41,13 +41,20 @@ def single_us(docs: Any, queries: list[Any], k: int, **options: Any) -> list[int
     return [docs.search(query, k, **options).report["engine_us"] for query in queries]
 
 
-def race(docs: Any, ours: list[Any], k: int, theirs: list[Search], idle: Search) -> str:
+def race(
+    docs: Any,
+    ours: list[Any],
+    k: int,
+    theirs: list[Search],
+    idle: Search,
+    **options: Any,
+) -> str:
     """Takes both in turn. The peer's time is less that of a search for nothing, through Python."""
     rounds = [
         [
             (seconds(theirs) - seconds([idle] * len(theirs))) * 1e6 / len(theirs),
-            engine_us(docs, ours, k),
-            np.mean(single_us(docs, ours, k)),
+            engine_us(docs, ours, k, **options),
+            np.mean(single_us(docs, ours, k, **options)),
         ]
         for _ in range(ROUNDS)
     ]
@@ -86,6 +93,7 @@ def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
     )
     columns: dict[str, Any] = {"id": np.arange(len(rows)), "text": rows}
     trees: dict[str, list[Any]] = {"words": [Text(text) for text in texts]}
+    trees["words with typos"] = [Text(text, typos=True) for text in texts]
     if Path(f"{prefix}.docs.i8.npy").exists():
         columns["vector"] = np.load(f"{prefix}.docs.i8.npy").astype(np.float32)
         vectors = np.load(f"{prefix}.queries.i8.npy").astype(np.float32)[tested]
@@ -99,7 +107,7 @@ def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
         )
     index, metric = (
         vicinal.TextIndex("text", language=language),
-        "cosine" if len(trees) > 1 else None,
+        "cosine" if "vectors" in trees else None,
     )
     docs = db.create("docs", columns, texts=index, metric=metric)
     docs.flush(wait_indexed=True)
@@ -130,16 +138,24 @@ def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
         print(f"| {name} | {judged(found)} | {took:,.0f} |")
 
 
+def facet_values(count: int) -> dict[str, list[Any]]:
+    random = np.random.default_rng(1)
+    return {
+        "lot": random.integers(0, 1_000, count).tolist(),
+        "brand": [f"brand {it}" for it in random.integers(0, 100, count)],
+        "seller": [f"seller {it}" for it in random.integers(0, 10_000, count)],
+    }
+
+
 def large(db: Any, prefix: str) -> tuple[Any, list[str], dict[str, list[str]]]:
     """Loads the rows, and then indexes them. Returns them with the texts of each split."""
     _, rows, queries = read(prefix)
-    lots = np.random.default_rng(1).integers(0, 1_000, len(rows))
     docs = db.create(
         "docs",
         vector=vicinal.SparseVector(nullable=True),
-        columns={"text": str, "lot": int},
+        columns={"text": str, "lot": int, "brand": str | None, "seller": str | None},
     )
-    docs.insert({"id": np.arange(len(rows)), "text": rows, "lot": lots})
+    docs.insert({"id": np.arange(len(rows)), "text": rows} | facet_values(len(rows)))
     docs.flush(wait_indexed=True)
     start = server_cpu_s()
     docs.add_text_index("words", vicinal.TextIndex("text", language="english"))
@@ -188,6 +204,24 @@ def speed(db: Any, folder: Path, prefix: str) -> None:
             print(
                 f"| {case} | {race(docs, ours, k, theirs, peer.search('', form, k))} |"
             )
+    facets(docs, Tantivy(folder, "english", rows, facet_values(len(rows))), asked)
+
+
+def facets(docs: Any, peer: Tantivy, asked: dict[str, list[str]]) -> None:
+    print_race_head("a total and three facets", "tantivy without hits")
+    for split, form, count in [
+        ("short", "any", 300),
+        ("short", "all", 300),
+        ("questions", "any", 50),
+    ]:
+        texts = asked[split][:count]
+        ours = [Text(text, min_words="all" if form == "all" else 1) for text in texts]
+        theirs = [peer.counts(text, form) for text in texts]
+        # tantivy's own work for no match is not taken off, since ours has it too.
+        idle = peer.search("", form, 10)
+        print(
+            f"| {split}, {form} | {race(docs, ours, 10, theirs, idle, facets=peer.facets)} |"
+        )
 
 
 def changes(db: Any, prefix: str) -> None:

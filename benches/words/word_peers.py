@@ -16,7 +16,13 @@ Search = Callable[[], Any]
 class Tantivy:
     """One segment with positions, and nothing stored. For English its analyser is `en_stem`."""
 
-    def __init__(self, folder: Path, language: str, rows: list[str]) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        language: str,
+        rows: list[str],
+        facets: dict[str, list[Any]] | None = None,
+    ) -> None:
         steps = tantivy.TextAnalyzerBuilder(tantivy.Tokenizer.simple())
         stems = [] if language == "none" else [tantivy.Filter.stemmer(language)]
         for step in [
@@ -26,9 +32,16 @@ class Tantivy:
         ]:
             steps = steps.filter(step)
         self.analyser, home = steps.build(), Path(tempfile.mkdtemp(dir=folder))
-        self.schema = (
-            tantivy.SchemaBuilder().add_text_field("text", tokenizer_name="it").build()
+        builder, facets = (
+            tantivy.SchemaBuilder().add_text_field("text", tokenizer_name="it"),
+            facets or {},
         )
+        for name, values in facets.items():
+            if isinstance(values[0], str):
+                builder.add_text_field(name, fast=True, tokenizer_name="raw")
+            else:
+                builder.add_integer_field(name, fast=True)
+        self.schema, self.facets = builder.build(), list(facets)
         index = tantivy.Index(self.schema, str(home))
         index.register_tokenizer("it", self.analyser)
         # Python's own thread only makes the documents, so its time does not count.
@@ -36,8 +49,9 @@ class Tantivy:
             time.process_time() - time.thread_time(),
             index.writer(2 << 30, 1),
         )
-        for row in rows:
-            writer.add_document(tantivy.Document(text=row))
+        for at, row in enumerate(rows):
+            values = {name: of[at] for name, of in facets.items()}
+            writer.add_document(tantivy.Document(text=row, **values))
         writer.commit()
         writer.wait_merging_threads()
         self.build_s = time.process_time() - time.thread_time() - start
@@ -58,6 +72,12 @@ class Tantivy:
         if form == "phrase" and len(words) > 1:
             query = kinds.phrase_query(self.schema, "text", words)
         return partial(self.searcher.search, query, k, count=False)
+
+    def counts(self, text: str, form: str) -> Search:
+        """The facets alone, without hits. Their sums give the total."""
+        terms = {name: {"terms": {"field": name, "size": 10}} for name in self.facets}
+        search: Any = self.search(text, form, 10)
+        return partial(self.searcher.aggregate, search.args[0], terms)
 
 
 def each_vector(matrix: Any) -> Iterable[tuple[list[int], list[float]]]:

@@ -71,7 +71,10 @@ def test_small_calls_share_a_stream_unless_that_is_turned_off(db: vicinal.Databa
     db.create("points", vector=vicinal.Vector(1, "l2")).insert([[0], [5]], ids=[1, 2])
 
     def bytes_received(multiplex: bool) -> int:
-        with proxy(db.address) as (address, traffic), vicinal.connect(address, multiplex=multiplex) as far:
+        with (
+            proxy(db.address) as (address, traffic),
+            vicinal.connect(address, multiplex=multiplex) as far,
+        ):
             assert all(list(far["points"].search([4], k=1).ids) == [2] for _ in range(200))
             return traffic[0][1]
 

@@ -27,7 +27,7 @@ FIRST = ["connect", "connect_async", "local", "Database", "Collection", "LocalDa
 AWAITED = [vicinal.AsyncDatabase, vicinal.AsyncCollection]
 MADE_BY_USERS = ["Vector", "SparseVector", "TextIndex", "Column", "VicinalVectorStore"]
 MADE_BY_USERS += ["Text", "Nearest", "Recommend", "Fuse", "Formula", "Diverse"]
-MADE_BY_USERS += ["MultiVector", "ServerModel", "Model"]
+MADE_BY_USERS += ["MultiVector", "ServerModel", "Model", "Rerank", "Reranker"]
 PUBLIC = vicinal.__all__ + query.__all__
 OPERATORS = ["__len__", "__getitem__", "__contains__"]
 

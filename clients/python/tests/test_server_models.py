@@ -4,6 +4,7 @@ import json
 import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import ClassVar
 
 import pandas as pd
 import pytest
@@ -14,7 +15,7 @@ import vicinal
 from vicinal import AlreadyExists, Database, InvalidArgument, ServerModel, Vector
 from vicinal.langchain import VicinalVectorStore as ChainStore
 from vicinal.llama_index import VicinalVectorStore as LlamaStore
-from vicinal.query import Nearest
+from vicinal.query import Nearest, Rerank, Text
 
 TEXTS = ["aaa", "bbb", "aaaaaaaab"]
 
@@ -25,12 +26,22 @@ class Letters(BaseHTTPRequestHandler):
     limited = 0
     """So many further calls with a text that ends with "?" get 429."""
 
+    texts: ClassVar[list[str]] = []
+    """All that it was sent."""
+
     def do_POST(self) -> None:
-        texts = json.loads(self.rfile.read(int(self.headers["content-length"])))["input"]
+        asked = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        texts = asked.get("documents") or asked["input"]
+        Letters.texts += texts
         vectors = [[text.count("a"), text.count("b"), text.count("c") + 0.01] for text in texts]
         data = [{"index": at, "embedding": vector} for at, vector in enumerate(vectors)]
+        scores = [
+            {"index": at, "relevance_score": it.count(asked.get("query", ""))}
+            for at, it in enumerate(texts)
+        ]
+        answer = {"results": scores[::-1]} if self.path.endswith("/rerank") else {"data": data}
         is_refused = "!" in "".join(texts)
-        body = json.dumps({"error": {"message": "too loud"}} if is_refused else {"data": data})
+        body = json.dumps({"error": {"message": "too loud"}} if is_refused else answer)
         is_limited = Letters.limited > 0 and any(text.endswith("?") for text in texts)
         Letters.limited -= is_limited
         self.send_response(429 if is_limited else 400 if is_refused else 200)
@@ -50,6 +61,8 @@ def server() -> Iterator[vicinal.LocalDatabase]:
         settings = {
             "models.mini.url": f"http://127.0.0.1:{model.server_port}/v1",
             "models.mini.model": "letters",
+            "models.count.url": f"http://127.0.0.1:{model.server_port}/v1/rerank",
+            "models.count.model": "count",
             "search.profile_machine": False,
         }
         with vicinal.local(settings=settings) as database:
@@ -144,3 +157,30 @@ def test_llama_index_needs_no_embedding(db: Database) -> None:
 
     assert texts("default") == texts("hybrid") == TEXTS[::2]
     assert texts("mmr", mmr_threshold=0.1) == ["aaa", "bbb"]
+
+
+def test_several_columns_are_one_text_and_replace_embeds_only_new_ones(db: Database) -> None:
+    rows = {"id": [1, 2, 3], "title": ["a", "a", None], "body": ["b", "c", "cc"], "doc": [1, 1, 2]}
+    Letters.texts.clear()
+    docs = db.create("docs", rows, embed=ServerModel("mini", ["title", "body"]), shards=2)
+    assert sorted(Letters.texts[-3:]) == ["a\n\nb", "a\n\nc", "cc"]
+    Letters.texts.clear()
+    new = {"id": [1, 4], "title": ["a", "a"], "body": ["b", "bb"], "doc": [1, 1]}
+    assert docs.replace("doc = {it}", new, parameters={"it": 1}) == (1, 1, 1)
+    assert Letters.texts == ["a\n\nbb"]
+    assert sorted(docs.search("b").ids) == [1, 3, 4]
+    with pytest.raises(InvalidArgument, match="title"):
+        docs.update({"id": 1, "body": "c"})
+    with pytest.raises(AlreadyExists, match="`title`, `body`"):
+        db.create("docs", embed=ServerModel("mini", "title"), exist_ok=True)
+
+
+def test_the_server_reranks_by_its_endpoint(db: Database) -> None:
+    rows = {"id": range(4), "text": ["x a", "x aaa", "x aa", "y aaaa"], "doc": [1, 2, 2, 3]}
+    docs = db.create("docs", rows, texts="text", shards=3)
+    hits = docs.search(Rerank("a", Text("x"), model="count"), total=True)
+    assert (hits.ids.tolist(), hits.scores.tolist(), hits.total) == ([1, 2, 0], [3, 2, 1], 3)
+    assert docs.search(Rerank("a", Text("x"), model="count", radius=1.5)).ids.tolist() == [1, 2]
+    assert docs.search(Rerank("a", Text("x"), model="count"), group_by="doc").ids.tolist() == [1, 0]
+    with pytest.raises(InvalidArgument, match="mini"):
+        docs.search(text="x", rerank="mini")

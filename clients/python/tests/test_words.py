@@ -154,7 +154,7 @@ def test_an_excerpt_has_the_most_different_matches() -> None:
 def test_analyze_counts_characters(docs: Collection) -> None:
     text = "🐕 Cafés \ud800 Running"
     words = [(it.word, it.position, text[it.start : it.end]) for it in docs.analyze(text)]
-    assert words == [("cafe", 0, "Cafés"), ("run", 1, "Running")]
+    assert words == [("🐕", 0, "🐕"), ("cafe", 1, "Cafés"), ("run", 2, "Running")]
 
 
 @pytest.mark.parametrize("text", ["", " ", '"', "-+*(", "\0", "\ud800", "{x}"])

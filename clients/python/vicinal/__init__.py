@@ -12,6 +12,7 @@ from . import onnx, query
 from ._asynchronous import AsyncCollection, AsyncDatabase, connect_async
 from ._blocking import Collection, Database, connect
 from ._data.declaration import Column, MultiVector, ServerModel, SparseVector, TextIndex, Vector
+from ._data.documents import Chunk, Folder, chunks
 from ._data.pictures import Picture
 from ._data.rows import Hits, Pages, Rows
 from ._data.words import Highlight, Word
@@ -34,7 +35,18 @@ from .errors import (
     Unavailable,
     Unimplemented,
 )
-from .types import Copies, Count, Embedded, Refused, Tenant, Written
+from .types import (
+    Copies,
+    Count,
+    Embedded,
+    Facet,
+    Imported,
+    Ranges,
+    Refused,
+    Replaced,
+    Tenant,
+    Written,
+)
 
 __version__: str = _VERSION
 __all__ = [
@@ -42,6 +54,7 @@ __all__ = [
     "AsyncCollection",
     "AsyncDatabase",
     "Cancelled",
+    "Chunk",
     "Collection",
     "Column",
     "Conflict",
@@ -52,8 +65,11 @@ __all__ = [
     "DeadlineExceeded",
     "Embedded",
     "Error",
+    "Facet",
+    "Folder",
     "Highlight",
     "Hits",
+    "Imported",
     "Internal",
     "InvalidArgument",
     "LocalDatabase",
@@ -62,7 +78,9 @@ __all__ = [
     "Pages",
     "PermissionDenied",
     "Picture",
+    "Ranges",
     "Refused",
+    "Replaced",
     "ResourceExhausted",
     "Rows",
     "ServerModel",
@@ -75,6 +93,7 @@ __all__ = [
     "Vector",
     "Word",
     "Written",
+    "chunks",
     "connect",
     "connect_async",
     "local",

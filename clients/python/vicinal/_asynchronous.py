@@ -8,9 +8,11 @@ from ._api import (
     backups,
     catalogue,
     creating,
+    folders,
     models,
     monitoring,
     reading,
+    replacing,
     searching,
     store,
     texts,
@@ -24,7 +26,7 @@ from ._data.declaration import Declaration, ServerModel
 from ._data.embedder import embedder
 from ._settings import resolve
 from .errors import InvalidArgument
-from .types import ConnectOptions, Embed, Metric, Progress
+from .types import ConnectOptions, Embed, Metric, Names, Progress
 
 
 class AsyncCollection(CollectionHandle):
@@ -41,6 +43,8 @@ class AsyncCollection(CollectionHandle):
     insert = writing.insert
     upsert = writing.upsert
     update = writing.update
+    replace = replacing.replace
+    import_folder = folders.import_folder
     modify = writing.modify
     update_where = writing.update_where
     delete = writing.delete
@@ -81,7 +85,7 @@ class AsyncDatabase(DatabaseHandle):
         exist_ok: bool = False,
         progress: Progress = None,
         embed: Embed | ServerModel | None = None,
-        embed_from: str | None = None,
+        embed_from: Names | None = None,
         embed_into: str | None = None,
         **declared: Unpack[Declaration],
     ) -> AsyncCollection:
@@ -113,7 +117,7 @@ class AsyncDatabase(DatabaseHandle):
         name: str,
         *,
         embed: Embed | None = None,
-        embed_from: str | None = None,
+        embed_from: Names | None = None,
         embed_into: str | None = None,
     ) -> AsyncCollection:
         """Returns a collection by name or alias, without asking whether it exists.

@@ -10,9 +10,11 @@ from ._api import (
     backups,
     catalogue,
     creating,
+    folders,
     models,
     monitoring,
     reading,
+    replacing,
     searching,
     store,
     texts,
@@ -27,7 +29,7 @@ from ._data.embedder import embedder
 from ._data.rows import Pages
 from ._settings import resolve
 from .errors import InvalidArgument
-from .types import ConnectOptions, Embed, Metric, Progress
+from .types import ConnectOptions, Embed, Metric, Names, Progress
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -89,6 +91,8 @@ class Collection(CollectionHandle):
     insert = _blocking(writing.insert)
     upsert = _blocking(writing.upsert)
     update = _blocking(writing.update)
+    replace = _blocking(replacing.replace)
+    import_folder = _blocking(folders.import_folder)
     modify = _blocking(writing.modify)
     update_where = _blocking(writing.update_where)
     delete = _blocking(writing.delete)
@@ -129,20 +133,21 @@ class Database(DatabaseHandle):
         exist_ok: bool = False,
         progress: Progress = None,
         embed: Embed | ServerModel | None = None,
-        embed_from: str | None = None,
+        embed_from: Names | None = None,
         embed_into: str | None = None,
         **declared: Unpack[Declaration],
     ) -> Collection:
         """Creates a collection, from a declaration or from its first rows.
 
         data, ids, progress: rows to insert, as in `Collection.insert`. They show the columns that
-            are not declared. Without ids, they are numbered from 0.
+            are not declared. Without ids, they are numbered from 0. A `Folder` is imported as by
+            `Collection.import_folder`, into the columns path, folder, heading, text and start.
         metric: the metric of the vectors in `data`, by default "l2", and with `embed` "cosine".
         embed: what turns texts into vectors, for writes and searches: a function from a list of
             texts to their vectors, the name or folder of an ONNX model, an object like those of
             LangChain, or a `ServerModel`. Only the last does not run in this process.
-        embed_from: the column of the texts. By default `text`, the only one of strings, or the
-            only one in a text index.
+        embed_from: the column of the texts, or several. By default `text`, the only one of strings,
+            or the only one in a text index.
         embed_into: the column of the vectors. By default the default one, or a new one `vector`.
         exist_ok: open the collection if it exists with the declared columns and text indexes.
         vector: a `Vector` for the column named "vector".
@@ -184,7 +189,7 @@ class Database(DatabaseHandle):
         name: str,
         *,
         embed: Embed | None = None,
-        embed_from: str | None = None,
+        embed_from: Names | None = None,
         embed_into: str | None = None,
     ) -> Collection:
         """Returns a collection by name or alias, without asking whether it exists.

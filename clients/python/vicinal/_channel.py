@@ -32,6 +32,7 @@ class Channel:
         self._process = 0
         self._is_closed = False
         self.is_probed = False
+        self.feature_level = 0
         """Whether the server has shown that it knows typos and prefixes."""
 
     def __reduce__(self) -> tuple[type[Self], tuple[Settings]]:

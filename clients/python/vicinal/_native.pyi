@@ -1,6 +1,17 @@
+from collections.abc import Callable
 from typing import Any, Generic, Self, TypeVar, final
 
-__all__ = ["VERSION", "Bell", "Call", "Connection", "KeyLine", "Stream", "column_name", "connect"]
+__all__ = [
+    "VERSION",
+    "Bell",
+    "Call",
+    "Connection",
+    "KeyLine",
+    "Stream",
+    "chunks",
+    "column_name",
+    "connect",
+]
 
 _T_co = TypeVar("_T_co", covariant=True)
 
@@ -36,5 +47,8 @@ class KeyLine:
 class Stream:
     def next(self) -> Call[dict[str, Any] | None]: ...
 
+def chunks(
+    name: str, text: str, sizes: list[int], is_markdown: bool, count: Callable[[str], int] | None
+) -> list[tuple[str, str, str, int]]: ...
 def column_name(wanted: str) -> str: ...
 def connect(settings: object, keys: KeyLine | None = None) -> Call[Connection]: ...

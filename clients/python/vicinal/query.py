@@ -5,16 +5,16 @@ docs.search(both).stages["bm25"]
 """
 
 from collections.abc import Iterable
-from typing import Literal, Unpack
+from typing import Unpack
 
 from ._data.frames import column_values
 from ._data.sparse import is_scipy
 from ._data.values import is_many, shown
-from ._names import check_keywords
+from ._names import check_keywords, listed
 from .errors import InvalidArgument
-from .types import Fusion, Key, Recommending, StageOptions
+from .types import Fusion, Key, Names, Recommending, Reranking, StageOptions
 
-__all__ = ["Diverse", "Formula", "Fuse", "Nearest", "Recommend", "Stage", "Text"]
+__all__ = ["Diverse", "Formula", "Fuse", "Nearest", "Recommend", "Rerank", "Stage", "Text"]
 
 
 class Stage:
@@ -52,8 +52,9 @@ class Text(Stage):
     """Ranks rows by the words of a text, with BM25.
 
     index: the text index, if not the default one.
-    min_words: how many of the different words a row needs, or "all". By default 1.
-    syntax: read `"a phrase"`, `+must`, `-not` and `prefix*`. Otherwise no character has a meaning.
+    min_words: how many of the different words a row needs, a share like "75%", or "all". By default 1.
+    syntax: read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets.
+        Otherwise no character has a meaning.
     typos: words of 5 letters allow one edit, and words of 9 letters two.
     prefix: the word at the very end is the beginning of one, as while it is typed.
     scope: a filter of the rows that are found and that count in the statistics, such as a
@@ -66,7 +67,7 @@ class Text(Stage):
         text: str,
         *,
         index: str | None = None,
-        min_words: int | Literal["all"] | None = None,
+        min_words: int | str | None = None,
         syntax: bool = False,
         typos: bool = False,
         prefix: bool = False,
@@ -206,6 +207,30 @@ class Diverse(Stage):
         super().__init__([input], options)
         self.diversity = diversity
         self.column = column
+
+
+class Rerank(Stage):
+    """Scores the rows of its input by a model that reads the question with each row's text.
+
+    model: a function of the question and a list of texts, a `vicinal.onnx.Reranker` or its path or
+        name, or the name of a reranker of the server.
+    columns: those of the texts. By default those of the input's text index.
+    depth: the rows that are scored, at most 1,024. By default 50, or `k` if that is more.
+    """
+
+    def __init__(
+        self,
+        question: str,
+        input: Stage,
+        *,
+        model: Reranking,
+        columns: Names = (),
+        **options: Unpack[StageOptions],
+    ) -> None:
+        super().__init__([input], options)
+        self.question = question
+        self.model = model
+        self.columns = listed(columns)
 
 
 def _check_aim(min_recall: float | None, effort: int | None, exact: bool) -> None:

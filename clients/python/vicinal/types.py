@@ -37,6 +37,32 @@ Embed: TypeAlias = Callable[[list[str]], object] | TextModel | FilePath
 """What embeds texts in the client. A name or a folder stands for a `vicinal.onnx.Model`."""
 
 
+Reranking: TypeAlias = Callable[[str, list[str]], object] | FilePath
+"""A function of a question and texts that gives a score for each, or a model's name.
+
+A path or a name with a slash stands for a `vicinal.onnx.Reranker`. Other names are the server's.
+"""
+
+
+class Facet(NamedTuple):
+    """Counts the matches of a search by a column, a path like "meta.color", or "month(created)"."""
+
+    column: str
+    limit: int = 10
+    order: Literal["count", "key"] = "count"
+    filter: str | None = None
+    """What the user has chosen here. It holds for the hits and the other facets, not for this one."""
+
+
+class Ranges(NamedTuple):
+    """Counts the matches before, between and behind ascending numbers or times."""
+
+    column: str
+    bounds: Sequence[object]
+    filter: str | None = None
+    """As in `Facet`."""
+
+
 class ConnectOptions(TypedDict, total=False):
     """The keyword arguments of `connect`."""
 
@@ -73,7 +99,15 @@ class SearchOptions(TypedDict, total=False):
     typos: bool
     prefix: bool
     fuse: Fusion | None
+    min_words: int | str | None
+    text_weight: float | None
+    depth: int | None
+    rerank: Reranking | None
     highlight: bool
+    snippets: int | None
+    total: bool
+    facets: Sequence[str | Facet | Ranges]
+    order_by: Names
     min_recall: float | None
     effort: int | None
     exact: bool
@@ -151,6 +185,24 @@ class Written(NamedTuple):
         skipped = f"{repr(first)[:-1]}, … {more:,} more]" if more > 0 else repr(first)
         rest = f"skipped={skipped}" + (f", pending={self.pending}" if self.pending else "")
         return f"Written(inserted={self.inserted}, updated={self.updated}, {rest})"
+
+
+class Replaced(NamedTuple):
+    """The outcome of `Collection.replace`."""
+
+    inserted: int
+    updated: int
+    deleted: int
+
+
+class Imported(NamedTuple):
+    """The files of a folder by what became of them, and the chunks that were written."""
+
+    added: int
+    changed: int
+    unchanged: int
+    deleted: int
+    chunks: int
 
 
 class Tenant(NamedTuple):

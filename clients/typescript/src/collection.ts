@@ -29,6 +29,8 @@ import type { CallOptions, Optional } from "./settings.js";
 import { listTenants, type Tenant } from "./tenants.js";
 import {
   type Column,
+  needsTypes,
+  packedRow,
   checkId,
   type Filtered,
   type Id,
@@ -85,11 +87,20 @@ export type AggregateOptions = ReadOptions &
   Optional<{
     /** Each is count, min, max, sum or avg of a column, like "avg(price)". */
     figures: readonly string[];
-    /** Columns, or a timestamp by a unit, like "month(created)". */
+    /** Columns, paths like "meta.brand", or a timestamp by a unit, like "month(created)". */
     groupBy: readonly string[];
     order: "count" | "key";
+    /** Put the fewest rows or the highest keys first. */
+    reversed: boolean;
     limit: number;
   }>;
+
+/** The outcome of `replace`. */
+export interface Replaced {
+  inserted: number;
+  updated: number;
+  deleted: number;
+}
 
 export interface Groups {
   /** Each has its keys, `count(*)` and the figures. */
@@ -236,6 +247,26 @@ export class Collection<R extends object = Row> {
       signal: options.signal,
       progress,
     });
+  }
+
+  /**
+   * Upserts rows and deletes the others that pass `filter`, such as a document's old chunks.
+   * It is one request, and no reader of a shard sees both.
+   */
+  async replace(
+    filter: string,
+    data: Iterable<RowInput<R>>,
+    options: CallOptions & Optional<{ parameters: Parameters }> = {},
+  ): Promise<Replaced> {
+    const given = Array.from(data) as Record<string, unknown>[];
+    if (given.length === 0) {
+      const { deleted } = await this.#remote.send("delete", "write", { filter }, options);
+      return { inserted: 0, updated: 0, deleted };
+    }
+    const types = given.some(needsTypes) ? await this.#types(options) : {};
+    const rows = given.map((row, at) => packedRow(row, types, `rows[${at}]`));
+    const answer = await this.#remote.send("upsert", "write", { rows, replace: filter }, options);
+    return { inserted: answer.inserted, updated: answer.replaced, deleted: answer.deleted ?? 0 };
   }
 
   /**
@@ -430,7 +461,7 @@ export class Collection<R extends object = Row> {
   async #models({ signal, timeoutMs, traceparent }: CallOptions): Promise<ModelColumn[]> {
     try {
       const { embeddings = [] } = await this.describe({ signal, timeoutMs, traceparent });
-      return embeddings.map(({ column = "", embed }) => ({ column, from: embed?.from ?? "" }));
+      return embeddings.map(({ column = "", embed }) => ({ column, from: [embed?.from ?? "", ...(embed?.also_from ?? [])] }));
     } catch (error) {
       if (error instanceof VicinalError && error.code === "permission_denied") return [];
       throw error;

@@ -24,12 +24,12 @@ export type TextIndex = Item<"texts">;
 
 type Addition = Given<Calls["Collections/AddColumn"]["request"]>;
 
-/** Puts the keys in snake_case. Defaults and the weights of columns are data, and keep theirs. */
+/** Puts the keys in snake_case. Defaults, synonyms and the weights of columns are data, and keep theirs. */
 export function wireDeclaration(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(wireDeclaration);
   if (typeof value !== "object" || value === null) return value;
   const entries = Object.entries(value).map(([key, inner]) => {
-    const isData = key === "default" || (key === "columns" && !Array.isArray(inner));
+    const isData = key === "default" || key === "synonyms" || (key === "columns" && !Array.isArray(inner));
     return [snakeCase(key), isData ? inner : wireDeclaration(inner)];
   });
   return Object.fromEntries(entries);
@@ -85,15 +85,37 @@ function addedVector(name: string, column: Record<string, unknown>): object {
       name,
       element: named("ELEMENT_TYPE", element),
       metric: named("METRIC", metric === "ip" ? "inner_product" : metric),
-      embed: embed === "none" ? undefined : embed,
+      embed: embed == null || embed === "none" ? undefined : embedMessage(embed),
       index: index && { ...numbers, ...Object.fromEntries(enums) },
     },
   };
 }
 
+function embedMessage({ from, ...rest }: { from?: unknown }): object {
+  const [first, ...alsoFrom] = [from].flat();
+  return { ...rest, from: first, ...(alsoFrom.length > 0 && { alsoFrom }) };
+}
+
+function stopWordsMessage(given: unknown) {
+  if (typeof given === "string") return { language: given, words: [] };
+  if (Array.isArray(given)) return { language: "", words: given as string[] };
+  const [first, ...others] = Object.entries(given as Record<string, string[]>);
+  if (!first || others.length > 0) throw invalid("give `stopWords` of one language");
+  return { language: first[0], words: first[1] };
+}
+
+function synonymMessages(entry: unknown) {
+  if (Array.isArray(entry)) return [{ words: entry as string[], also: [] }];
+  if (typeof entry !== "object" || entry === null) {
+    throw invalid('give `synonyms` like [["tv", "television"], { nyc: ["new york"] }]');
+  }
+  const oneWay = Object.entries(entry as Record<string, string | string[]>);
+  return oneWay.map(([word, also]) => ({ words: [word], also: [also].flat() }));
+}
+
 /** A text index in the form of a description, with the server's defaults. */
 export function textMessage(name: string, index: TextIndex) {
-  checkKeys(index, ["name", "columns", "language", "split", "accents", "positions", "k1", "b"]);
+  checkKeys(index, ["name", "columns", "language", "split", "accents", "positions", "k1", "b", "symbols", "stopWords", "synonyms"]);
   const given: unknown = index.columns;
   if (typeof given !== "object" || given === null) {
     throw invalid("give the `columns` of a text index as a list, or with their weights");
@@ -108,5 +130,8 @@ export function textMessage(name: string, index: TextIndex) {
     positions: index.positions ?? true,
     k1: index.k1 ?? 1.2,
     b: index.b ?? 0.75,
+    ...(index.symbols != null && { symbols: index.symbols }),
+    ...(index.stopWords != null && { stopWords: stopWordsMessage(index.stopWords) }),
+    ...(index.synonyms != null && { synonyms: { entries: index.synonyms.flatMap(synonymMessages) } }),
   };
 }

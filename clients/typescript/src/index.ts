@@ -8,6 +8,7 @@ export type {
   GetOptions,
   Groups,
   LoadOptions,
+  Replaced,
   ScrollOptions,
   Word,
 } from "./collection.js";
@@ -24,6 +25,8 @@ export type { MapOptions, Picture } from "./maps.js";
 export type { Rows } from "./reading.js";
 export type {
   Example,
+  Facet,
+  FacetCounts,
   Fusion,
   Hit,
   Hits,

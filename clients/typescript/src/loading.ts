@@ -65,10 +65,10 @@ interface Held {
   text: string;
 }
 
-/** A vector column with a model, and the column of its texts. */
+/** A vector column with a model, and the columns of its texts. */
 export interface ModelColumn {
   column: string;
-  from: string;
+  from: string[];
 }
 
 export interface Plan {
@@ -223,7 +223,7 @@ class Batches {
     const row = given as Record<string, unknown>;
     const hasText = () => Object.keys(row).some((it) => it !== "id" && typeof row[it] === "string");
     if (this.#models === undefined && hasText()) this.#models = await this.#plan.models();
-    return this.#models?.some(({ column, from }) => row[from] && row[column] == null) ?? false;
+    return this.#models?.some(({ column, from }) => from.some((it) => row[it]) && row[column] == null) ?? false;
   }
 
   #nameOf(id: Id, row: unknown): string {

@@ -55,7 +55,9 @@ type Wording = Optional<{
   allWords: boolean;
   /** How many of the different words a row needs, by default 1. */
   minWords: number;
-  /** Read `"a phrase"`, `+must`, `-not` and `prefix*`. */
+  /** The same as a share, from 0 to 100. */
+  minPercent: number;
+  /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets. */
   syntax: boolean;
   /** Words of 5 letters allow one edit, and words of 9 letters two. */
   typos: boolean;
@@ -76,6 +78,7 @@ export type Stage = (
       Optional<{ method: LikeMethod; column: string }>)
   | ({ fuse: Fusion; inputs: readonly Stage[] } & Optional<{ rrfK: number }>)
   | { formula: string; inputs: readonly Stage[] }
+  | ({ rerank: string; model: string; inputs: readonly [Stage] } & Optional<{ columns: readonly string[] }>)
   | {
       diverse: true | number | Optional<{ column: string; diversity: number }>;
       inputs: readonly [Stage];
@@ -120,6 +123,28 @@ export type SoughtBatch = Optional<{
   queries: Iterable<Stage>;
 }>;
 
+/** A column, a path like "meta.color", a unit like "month(created)", or one of these with options. */
+export type Facet =
+  | string
+  | ({ column: string } & Optional<{
+      /** Ascending numbers or times. The ranges before, between and behind them are counted. */
+      bounds: readonly (number | bigint | Date)[];
+      /** The most values, by default 10. */
+      limit: number;
+      order: "count" | "key";
+      /** What the user has chosen here. It holds for the hits and the other facets, not for this one. */
+      filter: string;
+    }>);
+
+/** The matches of each value or range of a facet. */
+export interface FacetCounts {
+  column: string;
+  /** A range has `value` null, and null for an open end. */
+  values: { value: Value; range?: [lower: Value, upper: Value]; count: number }[];
+  /** All different values, also those past the limit. */
+  valueCount: number;
+}
+
 export type SearchOptions<Names = string> = ReadOptions &
   Keyed &
   Filtered &
@@ -132,6 +157,18 @@ export type SearchOptions<Names = string> = ReadOptions &
     columns: readonly Names[];
     /** Also return the searched texts, and where the words stand in them. */
     highlight: boolean;
+    /** Return so many characters of each text around the words, as `highlights`. */
+    snippets: number;
+    /** Count all matches. */
+    total: boolean;
+    /** Count them by these too. */
+    facets: readonly Facet[];
+    /** Order all matches by keys like "-published" and "score". An empty `text` then matches all rows. */
+    orderBy: readonly string[];
+    /** A reranker of the server. It scores the first rows for `text`, or else for `about`. */
+    rerank: string;
+    /** The columns that it reads, by default those of the text index. */
+    rerankColumns: readonly string[];
     /** The column to search, if not the default one. */
     vectorColumn: string;
     /** The text index to search, if not the default one. */
@@ -144,7 +181,7 @@ export type SearchOptions<Names = string> = ReadOptions &
     formula: string;
     /** Orders the rows by MMR. A number is the diversity, from 0 to 1; true is 0.5. */
     diverse: boolean | number;
-    /** The rows of each ranking that a fusion, a formula or MMR sees. */
+    /** The rows of each ranking that a fusion, a reranker, a formula or MMR sees. */
     depth: number;
     /** The score at which hits end. */
     radius: number;
@@ -152,7 +189,7 @@ export type SearchOptions<Names = string> = ReadOptions &
     innerRadius: number;
     /** How many of the nearest rows to skip. */
     offset: number;
-    /** Find `k` groups by this column. */
+    /** Find `k` groups by this column, or by a path like "meta.brand". */
     groupBy: string;
     /** The rows of each group. */
     groupSize: number;
@@ -178,6 +215,13 @@ export interface Hit<R = Row, Names = never> {
 export interface Hits<R = Row, Names = never> {
   /** Nearest first. */
   hits: Hit<R, Names>[];
+  /** With `total` or `facets`, all rows that the text finds, and those that a vector hands up. */
+  total?: number;
+  /** Whether a stage has handed up all that its `depth` allows, so that more might match. */
+  totalIsBounded?: boolean;
+  facets?: FacetCounts[];
+  /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */
+  endedByDepth?: boolean;
   /** Which way the scores point. */
   nearer: "higher" | "lower";
   /** The work that the search did, and its expected recall. */
@@ -233,18 +277,35 @@ export function readHits<R, Names>(answer: WireHits, options: SearchOptions): Hi
     const row = readRow(wire.row);
     const hit = { ...wire, id: readValue(wire.id, types.id), row } as unknown as Hit;
     if (options.groupBy) hit.group = readValue(wire.group ?? null, types[options.groupBy]);
-    if (options.highlight) hit.highlights = (wire.highlights ?? []).map((it) => placed(it, row));
+    if (options.highlight || options.snippets) hit.highlights = (wire.highlights ?? []).map((it) => placed(it, row));
     return hit as unknown as Hit<R, Names>;
   });
   const report = answer.report as Hits["report"];
-  return { hits, nearer: answer.nearer, report, missingRows: answer.missing_rows ?? [] };
+  const found: Hits<R, Names> = { hits, nearer: answer.nearer, report, missingRows: answer.missing_rows ?? [] };
+  if (answer.total != null) {
+    found.total = Number(answer.total);
+    found.totalIsBounded = answer.total_is_bounded ?? false;
+    found.facets = (answer.facets ?? []).map((it) => readFacet(it, types[it.column]));
+  }
+  if (answer.ended_by_depth) found.endedByDepth = true;
+  return found;
+}
+
+function readFacet(facet: NonNullable<WireHits["facets"]>[number], type: string | undefined): FacetCounts {
+  const read = (wire: unknown) => readValue(wire ?? null, type?.replace(/^array<(.*)>$/, "$1"));
+  const values = facet.values.map(({ value, range, count }) => ({
+    value: read(value),
+    ...(range && { range: [read(range[0]), read(range[1])] as [Value, Value] }),
+    count: Number(count),
+  }));
+  return { column: facet.column, values, valueCount: Number(facet.value_count) };
 }
 
 function placed(
-  { column, item, ranges }: { column: string; item?: number | undefined; ranges: number[][] },
+  { column, item, ranges, snippet }: NonNullable<WireHits["hits"][number]["highlights"]>[number],
   row: Record<string, unknown>,
 ): Highlight {
-  const text = [row[column]].flat()[item ?? 0] as string;
+  const text = snippet || ([row[column]].flat()[item ?? 0] as string);
   const index = indexer(text);
   const spans = ranges.map((range) => range.map(index) as [number, number]);
   return { column, item: item ?? 0, text, spans, words: spans.map((it) => text.slice(...it)) };

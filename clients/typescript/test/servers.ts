@@ -83,12 +83,17 @@ export async function listen(t: TestContext, listener: RequestListener): Promise
 /** Serves a model that counts a, b and c, and refuses "!". Returns the settings that name it `mini`. */
 export async function listenAsModel(t: TestContext): Promise<Record<string, string>> {
   const address = await listen(t, async (request, response) => {
-    const { input } = (await json(request)) as { input: string[] };
+    const { input, documents } = (await json(request)) as { input: string[]; documents?: string[] };
+    if (documents) {
+      const results = documents.map((text, index) => ({ index, relevance_score: text.length }));
+      response.end(JSON.stringify({ results }));
+      return;
+    }
     const vector = (text: string) => [..."abc"].map((it) => text.split(it).length - 1 + 1 / 1024);
     const data = input.map((text, index) => ({ index, embedding: vector(text) }));
     response.statusCode = input.join().includes("!") ? 400 : 200;
     response.end(JSON.stringify(response.statusCode === 200 ? { data } : { error: "too loud" }));
   });
   const url = `http://${address}/v1`;
-  return { VICINAL_MODELS__MINI__URL: url, VICINAL_MODELS__MINI__MODEL: "letters" };
+  return { VICINAL_MODELS__MINI__URL: url, VICINAL_MODELS__MINI__MODEL: "letters", VICINAL_MODELS__LONG__MODEL: "length", VICINAL_MODELS__LONG__URL: `${url}/rerank` };
 }

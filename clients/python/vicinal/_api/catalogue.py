@@ -19,6 +19,7 @@ from ..errors import AlreadyExists, InvalidArgument, NotFound
 from ..types import Applied, Description, Message
 from . import models, tenants, texts
 from .handles import CollectionHandle, DatabaseHandle, Remote, channel_of, remote_of
+from .levels import check_level
 
 
 async def create(self: DatabaseHandle, name: str, declared: Declaration) -> None:
@@ -134,6 +135,8 @@ async def add_column(self: CollectionHandle, name: str, column: object) -> None:
     if isinstance(column, Vector):
         request = {"vector": vector_message(name, column) | {"nullable": True}}
         is_later = models.is_later(request["vector"])
+        if _has_sources(request["vector"]):
+            await check_level(remote)
     elif isinstance(column, MultiVector):
         request = {"multi": multi_column_message(name, column) | {"nullable": True}}
     elif isinstance(column, SparseVector):
@@ -164,11 +167,19 @@ async def flush(self: CollectionHandle, *, wait_indexed: bool = False) -> None:
     )
 
 
+def _has_sources(vector: Message) -> bool:
+    return bool(vector["embed"] and vector["embed"]["also_from"])
+
+
 async def _declare(database: DatabaseHandle, method: str, request: Message) -> Any:
     """Sends a declaration, and makes sure that the server leaves nothing of it out."""
     wanted = Schema(request["spec"])
     remote = Remote(channel_of(database), wanted.spec["name"])
     has_words, is_scaled = bool(wanted.texts or wanted.sparse), tenants.is_scaled(wanted.spec)
+    if any(map(texts.has_later_settings, wanted.texts.values())) or any(
+        map(_has_sources, wanted.vectors.values())
+    ):
+        await check_level(remote)
     if later := models.later_columns(wanted):
         await models.check_server(remote)
     elif is_scaled or has_words:

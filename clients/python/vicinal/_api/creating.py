@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from .._data.declaration import Declaration, collection_message
+from .._data.documents import Folder
 from .._data.embedder import is_blank
 from .._data.frames import index_of
 from .._data.inference import Plan
@@ -12,7 +13,7 @@ from .._names import check_keywords
 from .._warning import warn
 from ..errors import AlreadyExists, InvalidArgument, NotFound
 from ..types import Message, Metric, Progress
-from . import catalogue, texts
+from . import catalogue, folders, texts
 from .embedded_columns import Embedding, has_server_model
 from .handles import CollectionHandle, DatabaseHandle, Remote, remote_of
 from .loading import Load
@@ -42,6 +43,12 @@ async def create(
             wanted = [it for it in vectors if metric or it["embed"]]
             _check_columns(name, wanted, found.vectors, ("metric",) if metric else ())
 
+    if isinstance(data, Folder):
+        declared, embedding = folders.declaration(data, declared), folders.embedding(embedding)
+        remote.embedder = remote.embedder and remote.embedder.or_from(embedding.sources)
+        await declare(declared, ())
+        await folders.import_folder(collection, data, progress=progress)
+        return None
     if data is None:
         if ids is not None or (metric is not None and not embeds):
             raise InvalidArgument("`ids` and `metric` go with data; a `Vector` has its own metric")
@@ -130,7 +137,9 @@ _WAYS_OUT = "change it with `apply`, drop it, or choose another name"
 
 def _model(column: Message) -> str:
     embed = column.get("embed")
-    return f"the model `{embed['model']}` for `{embed['from']}`" if embed else "no model"
+    if not embed:
+        return "no model"
+    return f"the model `{embed['model']}` for `{'`, `'.join([embed['from'], *embed['also_from']])}`"
 
 
 def _check_columns(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Iterable
+from itertools import zip_longest
 from typing import NamedTuple
 
 from .._channel import AsyncChannel
@@ -20,9 +21,10 @@ from .._data.schema import Schema
 from .._data.sparse import is_sparse
 from .._data.tables import Table
 from .._data.words import query_text
+from .._names import listed
 from .._native import column_name
 from ..errors import InvalidArgument
-from ..types import Metric
+from ..types import Metric, Names
 from .handles import Remote
 
 
@@ -30,17 +32,21 @@ class Embedding(NamedTuple):
     """The arguments of `create` that say who embeds what. A function is in the `Remote`."""
 
     embed: object
-    source: str | None
+    source: Names | None
     column: str | None
 
     @property
     def model(self) -> ServerModel | None:
         return self.embed if isinstance(self.embed, ServerModel) else None
 
+    @property
+    def sources(self) -> list[str]:
+        return listed(self.source or (self.model and self.model.source) or ())
+
     def bare_column(self, declared: Declaration) -> str:
         """The column for texts that come without a name."""
-        if named := self.source or (self.model and self.model.source):
-            return named
+        if self.sources:
+            return self.sources[0]
         schema = _schema(declared)
         if schema.embedded:
             return str(schema.embedded_column(None)["embed"]["from"])
@@ -49,10 +55,10 @@ class Embedding(NamedTuple):
 
     def with_texts(self, declared: Declaration) -> Declaration:
         """Adds the column of the texts to a declaration that comes without data."""
-        name = self.bare_column(declared)
-        if column_name(name) in _schema(declared).scalars:
-            return declared
-        return _with_column(declared, name, Column(str))
+        for name in self.sources or [self.bare_column(declared)]:
+            if column_name(name) not in _schema(declared).scalars:
+                declared = _with_column(declared, name, Column(str))
+        return declared
 
     async def with_vectors(
         self, remote: Remote, declared: Declaration, sample: Iterable[Table], metric: Metric | None
@@ -64,16 +70,20 @@ class Embedding(NamedTuple):
             name = schema.any_vector(None)["name"]
         if remote.embedder and name in schema.searched:
             return declared
-        named = self.source or (self.model and self.model.source)
-        source = schema.scalar(schema.name_of(named))["name"] if named else text_column(schema)
-        texts = [it for table in sample for it in table.get(source, [None])]
+        named = [schema.scalar(schema.name_of(it))["name"] for it in self.sources]
+        source = named or [text_column(schema)]
+        texts = [
+            next((it for it in row if not is_blank(it)), None)
+            for table in sample
+            for row in zip_longest(*(table.get(it, [None]) for it in source))
+        ]
         name, nullable = name or "vector", any(map(is_blank, texts))
         if name in schema.scalars:
             raise InvalidArgument(f"`{name}` holds no vectors; name a new column by `embed_into`")
         if remote.embedder is None:
             vector = Vector(None, metric or "cosine", nullable=nullable)
             return _with_column(declared, name, self._served(declared, name, source, vector))
-        remote.embedder.source(schema)
+        remote.embedder.sources(schema)
         first = [query_text(next((it for it in texts if not is_blank(it)), "text"))]
         suspends = isinstance(remote.channel, AsyncChannel)
         made = await remote.embedder.vectors(first.copy(), are_queries=False, suspends=suspends)
@@ -82,7 +92,7 @@ class Embedding(NamedTuple):
             return _with_column(declared, name, SparseVector(nullable=nullable))
         return _with_column(declared, name, Vector(len(own), metric or "cosine", nullable=nullable))
 
-    def _served(self, declared: Declaration, name: str, source: str, new: Vector) -> Vector:
+    def _served(self, declared: Declaration, name: str, source: list[str], new: Vector) -> Vector:
         """The declared column, or the new one, with the server's model."""
         stated = {"vector": declared.get("vector", new), **declared.get("columns", {})}.get(
             name, new

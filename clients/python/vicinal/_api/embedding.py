@@ -4,29 +4,35 @@ from __future__ import annotations
 
 import contextlib
 import copy
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Generator, Iterator, Sequence
 from typing import Any
 
 from .._channel import AsyncChannel
 from .._data.decoding import decode_ids
-from .._data.embedder import CALL_TEXTS, Embedder, is_blank
+from .._data.embedder import CALL_TEXTS, Embedder, is_blank, joined_text
 from .._data.encoding import checked_ids, ids_message, key_message, text_bytes
+from .._data.rows import Rows
 from .._data.schema import Schema
 from .._data.tables import UNNAMED, Table, has_bare_texts, picked, renamed
 from .._data.values import MISFITS, from_message, is_null, plain, shown, to_string
 from .._data.words import query_text
+from .._warning import warn
 from ..errors import InvalidArgument, PermissionDenied
 from ..query import Nearest, Stage
 from ..types import Key
 from .handles import Remote
+
+_READ_ROWS = 256
 
 
 def with_named_texts(table: Table, schema: Schema, embedder: Embedder | None) -> Table:
     """Texts that came without a name are those that a model embeds."""
     if not (embedder or schema.embedded) or not has_bare_texts(table):
         return table
-    source = embedder.source(schema) if embedder else schema.embedded_column(None)["embed"]["from"]
-    return renamed(table, UNNAMED, source)
+    sources = (
+        embedder.sources(schema) if embedder else [schema.embedded_column(None)["embed"]["from"]]
+    )
+    return renamed(table, UNNAMED, sources[0])
 
 
 class Gaps:
@@ -44,17 +50,23 @@ class Gaps:
         self._texts: dict[int, str] = {}
         if not self.rows:
             return
-        self._source = embedder.source(schema)
-        default = from_message(schema.scalars[self._source].get("default_value"), "string")
-        if self._source not in names and is_update:
+        self._sources = embedder.sources(schema)
+        if is_update and not _sets_all(self._sources, names):
             self.rows = []
+        defaults = [
+            from_message(schema.scalars[it].get("default_value"), "string") for it in self._sources
+        ]
         for row in self.rows:
-            text = table[names[self._source]][row] if self._source in names else default
-            if not is_blank(text):
-                self._texts[row] = self._checked(text, row)
+            pairs = zip(self._sources, defaults, strict=True)
+            values = {it: table[names[it]][row] if it in names else own for it, own in pairs}
+            texts = [
+                self._checked(it, name, row) for name, it in values.items() if not is_blank(it)
+            ]
+            if texts:
+                self._texts[row] = joined_text(texts)
             elif not self._column.get("nullable"):
                 raise InvalidArgument(
-                    f"{self._place(row)} has no text to embed, "
+                    f"{self._place(self._sources[0], row)} has no text to embed, "
                     f"and the column `{self._column['name']}` is not nullable"
                 )
 
@@ -80,16 +92,65 @@ class Gaps:
         column = [made.get(row, self._vectors[row]) for row in run]
         return picked(self._table, run) | {self._name: column}
 
-    def _checked(self, given: object, row: int) -> str:
+    async def keep_stored(self, remote: Remote, key: Key | None) -> None:
+        """Takes the vectors of stored rows that have the same id and text."""
+        schema = await remote.schema()
+        if not self._texts or (schema.shard_key and key is None):
+            return
+        ids, self._vectors = checked_ids(self._table["id"], schema), list(self._vectors)
+        places = {ids[row]: row for row in self._texts}
+        request = {
+            "key": None if key is None else key_message(key, schema),
+            "columns": [*self._sources, self._column["name"]],
+        }
+        wanted = list(places)
+        for start in range(0, len(wanted), _READ_ROWS):
+            some = ids_message(wanted[start : start + _READ_ROWS], schema)
+            try:
+                answer = await remote.call("Rows/Get", request | {"ids": some})
+            except PermissionDenied:
+                return  # Who may only write has all texts embedded.
+            for stored in Rows(answer["rows"], answer, schema):
+                row, vector = places[stored["id"]], stored[self._column["name"]]
+                if vector is not None and self._texts[row] == joined_text(
+                    map(stored.get, self._sources)
+                ):
+                    self._vectors[row] = vector
+                    del self._texts[row]
+
+    def _checked(self, given: object, name: str, row: int) -> str:
         """Refuses what the server would, before a model is paid to embed it."""
         try:
             text_bytes(text := to_string(plain(given)))
         except MISFITS as error:
-            raise InvalidArgument(f"{self._place(row)} cannot be {shown(given)}: {error}") from None
+            raise InvalidArgument(
+                f"{self._place(name, row)} cannot be {shown(given)}: {error}"
+            ) from None
         return text
 
-    def _place(self, row: int) -> str:
-        return f"`{self._source}` of id {shown(self._table['id'][row])}"
+    def _place(self, name: str, row: int) -> str:
+        return f"`{name}` of id {shown(self._table['id'][row])}"
+
+
+def _sets_all(sources: list[str], names: Container[str]) -> bool:
+    """Whether an update changes the text. It cannot know the columns that it leaves out."""
+    missing = [name for name in sources if name not in names]
+    if 0 < len(missing) < len(sources):
+        raise InvalidArgument(f"the vector is made of {', '.join(sources)}; set `{missing[0]}` too")
+    return not missing
+
+
+@contextlib.contextmanager
+def telling_cuts(remote: Remote) -> Generator[None]:
+    """Warns once of all texts that an ONNX model has cut meanwhile."""
+    model = remote.embedder and remote.embedder.model
+    before = model.cut_count if model else 0
+    yield
+    if model and (count := model.cut_count - before):
+        warn(
+            f"{count:,} texts have more than {model.tokens_max} tokens, and the model read only "
+            "those; `vicinal.chunks` cuts a long text into rows"
+        )
 
 
 async def existing_rows(
@@ -171,9 +232,11 @@ async def with_vector(remote: Remote, values: dict[str, object]) -> dict[str, ob
     if (embedder := remote.embedder) is None:
         return values
     schema = await remote.fresh_schema()
-    name, source = embedder.column(schema)["name"], embedder.source(schema)
-    if source not in values or not is_null(values.get(name)):
+    name, sources = embedder.column(schema)["name"], embedder.sources(schema)
+    if not is_null(values.get(name)) or not _sets_all(sources, values):
         return values
-    if is_blank(text := values[source]):
+    if not (
+        text := joined_text(query_text(values[it]) for it in sources if not is_blank(values[it]))
+    ):
         return values | {name: None}
-    return values | {name: (await _vectors(remote, [query_text(text)], are_queries=False))[0]}
+    return values | {name: (await _vectors(remote, [text], are_queries=False))[0]}

@@ -29,7 +29,7 @@ from .._trace import current_traceparent
 from ..errors import Error, InvalidArgument
 from ..types import Copies, Key, Message, Progress, Written
 from .copies import weakest, with_copies
-from .embedding import Gaps, existing_rows, with_named_texts
+from .embedding import Gaps, existing_rows, telling_cuts, with_named_texts
 from .handles import Remote
 from .waiting import call_patiently
 
@@ -80,7 +80,8 @@ class Load:
 
     async def run(self, progress: Progress, convert: Callable[[Table], Table] = dict) -> Written:
         try:
-            with Meter(progress, self._fields["collection"], "rows") as self._meter:
+            name = self._fields["collection"]
+            with telling_cuts(self._remote), Meter(progress, name, "rows") as self._meter:
                 while table := await self._take():
                     schema = await self._remote.schema()
                     table = with_named_texts(convert(table), schema, self._remote.embedder)
@@ -124,7 +125,7 @@ class Load:
     async def _skip_existing(self, table: Table, rows: list[int]) -> set[int]:
         if self._method != "Rows/Insert":
             return set()
-        column = _key_column(table, await self._remote.schema())
+        column = key_column(table, await self._remote.schema())
         tenants = [self._key] * len(table["id"]) if column is None else list(table[column])
         found = await existing_rows(self._remote, table, rows, tenants)
         ids = [table["id"][row] for row in sorted(found)]
@@ -141,7 +142,7 @@ class Load:
 
     def _parts(self, table: Table, schema: Schema) -> Iterator[Table]:
         """Cuts a table so that no part has a row twice. A part of an update has one tenant."""
-        column = _key_column(table, schema)
+        column = key_column(table, schema)
         for part in without_repeats(table, column):
             is_update = self._method == "Rows/Update"
             yield from by_tenant(part, column) if column and is_update else [part]
@@ -163,7 +164,7 @@ class Load:
         """Waits for earlier rows of the same ids, since batches in flight may pass each other."""
         if self._schema is not None and self._flights:
             ids = checked_ids(table["id"], self._schema)
-            names = set(row_names(table, ids, _key_column(table, self._schema)))
+            names = set(row_names(table, ids, key_column(table, self._schema)))
             if not all(names.isdisjoint(flight.batch.names) for flight in self._flights):
                 await self._land(leave=0)
 
@@ -205,7 +206,7 @@ class Load:
         )
         if _needs_model(table, schema):
             vector_bytes = max(vector_bytes, BATCH_BYTES // _EMBEDDED_ROWS)
-        column, key = _key_column(table, schema), self._key
+        column, key = key_column(table, schema), self._key
         if key is not None and column is not None:
             raise InvalidArgument(f"the data has the column `{column}`, and `key` is given too")
         sent = {name: values for name, values in table.items() if name != "id"}
@@ -220,7 +221,7 @@ class Load:
             ids = checked_ids(table["id"][rows], schema)
             columns = [
                 encode_column(
-                    _bare_column(values, schema) if name == UNNAMED else schema.name_of(name),
+                    bare_column(values, schema) if name == UNNAMED else schema.name_of(name),
                     values[rows],
                     schema,
                     ids,
@@ -266,7 +267,7 @@ class Load:
             self._skipped += [ids[place] for place in answer.get(field, ())]
 
 
-def _key_column(table: Table, schema: Schema) -> str | None:
+def key_column(table: Table, schema: Schema) -> str | None:
     """The table's name for the shard key, if it has that column."""
     key = schema.shard_key
     return next((name for name in table if key and name and schema.name_of(name) == key), None)
@@ -280,11 +281,13 @@ def _needs_model(table: Table, schema: Schema) -> bool:
     # Only lists and arrays of objects can have gaps.
     whole = {name for name, it in given.items() if is_array(it) and it.ndim == 2}
     return any(
-        it["embed"]["from"] in given and name not in whole for name, it in schema.embedded.items()
+        name not in whole
+        and not given.keys().isdisjoint([it["embed"]["from"], *it["embed"]["also_from"]])
+        for name, it in schema.embedded.items()
     )
 
 
-def _bare_column(vectors: Values, schema: Schema) -> str:
+def bare_column(vectors: Values, schema: Schema) -> str:
     """The column for vectors that came without a name."""
     first = next((vector for vector in vectors if not is_null(vector)), None)
     if schema.multi and (is_matrix(first) or not (schema.vectors or schema.sparse)):

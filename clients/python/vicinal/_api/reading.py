@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import AsyncGenerator
 from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 from .._data.encoding import checked_ids, ids_message, key_message
+from .._data.facets import term
 from .._data.frames import SLICE_ROWS, column_values
 from .._data.pictures import Picture
 from .._data.rows import Rows, of_pages
@@ -17,6 +17,7 @@ from .._progress import Meter
 from ..errors import Internal, InvalidArgument
 from ..types import Consistency, FrameOptions, Key, Message, Names, Parameters, Progress
 from .handles import CollectionHandle, remote_of
+from .levels import check_level
 
 if TYPE_CHECKING:
     import pandas
@@ -177,17 +178,19 @@ async def aggregate(
     filter: str | None = None,
     parameters: Parameters | None = None,
     order: Literal["count", "key"] = "count",
+    reversed: bool = False,
     limit: int | None = None,
     consistency: Consistency | None = None,
 ) -> list[dict[str, Any]]:
     """Returns a dictionary for each group, with its keys, `count(*)` and the figures.
 
     A figure is count, min, max, sum or avg of a column, like "avg(price)".
-    Timestamps can be grouped by a unit, like "month(created)".
+    Timestamps can be grouped by a unit, like "month(created)", and JSON by a path, like "meta.brand".
+    `reversed` puts the fewest rows or the highest keys first.
     """
     remote = remote_of(self)
-    keys = {text: _term(text, "time_unit") for text in listed(group_by)}
-    computed = {text: _term(text, "function") for text in figures if text != "count(*)"}
+    keys = {text: term(text, "time_unit") for text in listed(group_by)}
+    computed = {text: term(text, "function") for text in figures if text != "count(*)"}
     for text, figure in computed.items():
         if "function" not in figure:
             raise InvalidArgument(f'`{text}` is not a figure; write it like "avg(price)"')
@@ -196,17 +199,20 @@ async def aggregate(
         "figures": list(computed.values()),
         "filter": filter_message(filter, parameters),
         "order": order,
+        "reversed": reversed,
         "limit": _GROUPS_MAX if limit is None else limit,
         "options": {"consistency": consistency},
     }
+    if reversed:
+        await check_level(remote)
     answer, schema = await remote.call("Rows/Aggregate", request), await remote.fresh_schema()
 
     def named(terms: dict[str, Message], values: list[Message]) -> Message:
         found: Message = {}
-        for (text, term), value in zip(terms.items(), values, strict=True):
-            column_type = schema.scalars.get(term["column"], {}).get("type")
+        for (text, of), value in zip(terms.items(), values, strict=True):
+            column_type = schema.scalars.get(of["column"], {}).get("type")
             found[text] = from_message(
-                value, None if term.get("function") == "count" else column_type
+                value, None if of.get("function") == "count" else column_type
             )
         return found
 
@@ -245,10 +251,3 @@ async def map(
         "options": {"partial_ok": partial_ok, "consistency": consistency},
     }
     return Picture(await remote.call("Search/Map", request), await remote.fresh_schema())
-
-
-def _term(text: str, outer: str) -> Message:
-    """Parses `column` or `word(column)`. The word goes into the field `outer`."""
-    if found := re.fullmatch(r"(\w+)\s*\((.*)\)", text.strip()):
-        return {outer: found[1].lower(), "column": found[2].strip()}
-    return {"column": text.strip()}

@@ -4,21 +4,24 @@ from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
 from typing import Any, Unpack
 
 from .._data.encoding import checked_ids, ids_message, numbers, vectors_message
+from .._data.facets import facet_messages
 from .._data.frames import column_values
 from .._data.multi import is_matrix
 from .._data.rows import Hits
 from .._data.schema import Schema
-from .._data.trees import Tree, dense_message, is_tree, lasting, top_stage
-from .._data.values import Values, filter_message, is_array
+from .._data.trees import Tree, dense_message, has_page, is_tree, lasting, top_stage
+from .._data.values import Values, filter_message, is_array, parameter_names, used_by
 from .._data.words import query_text
 from .._lazy import np
 from .._names import check_keywords, listed
 from ..errors import InvalidArgument
-from ..query import Recommend, Stage
+from ..query import Nearest, Recommend, Stage
 from ..types import Message, SearchOptions
 from . import models
 from .embedding import embedded
 from .handles import CollectionHandle, Remote, remote_of
+from .levels import check_level
+from .reranking import add_scores
 
 _OPTIONS = SearchOptions.__annotations__
 _OF_STAGES = (
@@ -30,7 +33,12 @@ _OF_STAGES = (
     "typos",
     "prefix",
     "fuse",
+    "min_words",
+    "text_weight",
+    "depth",
+    "rerank",
 )
+_OF_TREES = frozenset(("depth", "rerank", "text_weight", "total", "facets", "order_by"))
 
 # A request for many vectors stays well below the limits on messages and on time.
 _BATCH_QUERIES = 1024
@@ -39,6 +47,7 @@ _BATCH_ELEMENTS = 1 << 20
 _BATCH_TREE_BYTES = 4 * _BATCH_ELEMENTS
 _BATCH_STAGE_ROWS = 1 << 16
 _BATCH_SENTENCES = 128
+_SNIPPET_CHARACTERS = 200
 
 
 async def search(
@@ -57,7 +66,14 @@ async def search(
         `MultiVector`, a sentence to embed, or a stage of `vicinal.query`.
     like, unlike: ids of rows to be near to and far from, in place of `vector`. See `Recommend`.
     text: words to rank by, with BM25. With a vector too, both rankings are fused by `fuse`.
-    all_words, syntax, typos, prefix: how the words are read. See `Text`.
+    all_words, min_words, syntax, typos, prefix: how the words are read. See `Text`.
+    text_weight: the weight of the words in that fusion, where the vector has 1.
+    rerank: a model that scores the best rows anew, for `text` or the sentence. See `Rerank`.
+    depth: the rows that each search hands up, or with `rerank` those that are scored.
+    total, facets: count all matches, and count them by columns, `Facet`s or `Ranges`.
+    order_by: order all matches by keys like "-published" and "score". With these three, a search
+        without text and vector matches all rows.
+    snippets: return so many characters of each text around the words, as `highlights`.
     highlight: also return the searched texts, and where the words stand in them.
     columns: the columns to return. "*" is all scalar columns, and "**" adds vectors.
     filter, parameters: a condition like "price < {most}", and the values of its parameters.
@@ -70,10 +86,13 @@ async def search(
     consistency, balance: as in `connect`, for this search.
     """
     remote, request = remote_of(self), _request(k, options)
-    if remote.embedder or like is not None or unlike is not None:
-        vector = await _sought(remote, vector, (like, unlike), request, options)
-    if text is not None or (vector.__class__ not in (np.ndarray, list) and is_tree(vector)):
-        return await _search_tree(remote, top_stage(vector, text, options), request, options)
+    is_plain = vector.__class__ in (np.ndarray, list) and like is None and unlike is None
+    if not is_plain or text is not None or not _OF_TREES.isdisjoint(options):
+        vector = await _sought(remote, (vector, text), (like, unlike), request, options)
+        if isinstance(vector, Stage):
+            return await _search_tree(remote, vector, request, options)
+    if options:
+        _check_parameters(request)
 
     async def attempt(schema: Schema) -> Hits:
         request["vector"] = dense_message(vector, request.get("vector_column"), schema)
@@ -96,16 +115,23 @@ async def search_batch(
     With both `vectors` and `texts`, each vector is fused with its text.
     """
     remote, request = remote_of(self), _request(k, options)
-    if remote.embedder and vectors is not None:
-        vectors = await _embedded(remote, list(column_values("vectors", vectors)), request, options)
     if texts is not None:
-        return await _search_trees(remote, _paired(vectors, texts, options), request, options)
+        tops = await _embedded(remote, _paired(vectors, texts, options), request, options)
+        return await _search_trees(remote, tops, request, options)
     given = column_values("vectors", vectors)
     if not len(given):
         return []
+    if _wants_tree(options):
+        given = [top_stage(it, None, options) for it in given]
+        return await _search_trees(
+            remote, await _embedded(remote, given, request, options), request, options
+        )
+    if remote.embedder:
+        given = await _embedded(remote, list(given), request, options)
     if _has_trees(given):
         tops = [top_stage(it, None, options) for it in given]
         return await _search_trees(remote, tops, request, options)
+    _check_parameters(request)
     queries = numbers(given if is_array(given) else [numbers(vector) for vector in given])
     if queries.ndim != 2:
         raise InvalidArgument(f"expected a vector in each row, not the shape {queries.shape}")
@@ -144,15 +170,14 @@ async def search_pages(
     """
     remote, request = remote_of(self), _request(k, options)
     schema = await remote.fresh_schema()
-    vector = await _sought(remote, vector, (like, unlike), request, options)
-    if text is not None or is_tree(vector):
-        request = await _with_tree(
-            remote, top_stage(vector, text, options), request, options, schema
-        )
+    vector = await _sought(remote, (vector, text), (like, unlike), request, options)
+    if isinstance(vector, Stage):
+        request = await _with_tree(remote, vector, request, options, schema)
     else:
+        _check_parameters(request)
         request["vector"] = lasting(dense_message(vector, request.get("vector_column"), schema))
     top: Message = request.get("query", {})
-    if not (top.get("inputs") or "recommend" in top):
+    if not (top.get("inputs") or "recommend" in top or ("nearest" in top and has_page(options))):
         request["cursor"] = b""
     key_type = _key_type(request, schema)
     while True:
@@ -186,12 +211,12 @@ async def explain(
     """
     remote, request = remote_of(self), _request(k, options)
     schema = await remote.fresh_schema()
-    vector = await _sought(remote, vector, (like, unlike), request, options)
-    if text is not None or why is not None or is_tree(vector):
-        request = await _with_tree(
-            remote, top_stage(vector, text, options), request, options, schema
-        )
+    vector = await _sought(remote, (vector, text), (like, unlike), request, options)
+    if why is not None or isinstance(vector, Stage):
+        top = vector if isinstance(vector, Stage) else Nearest(vector)
+        request = await _with_tree(remote, top, request, options, schema)
     else:
+        _check_parameters(request)
         request["vector"] = dense_message(vector, request.get("vector_column"), schema)
     row = None if why is None else ids_message(checked_ids([why], schema), schema)
     explained: Message = {"search": remote.fields | request, "analyze": analyze, "why": row}
@@ -203,18 +228,25 @@ async def explain(
 
 async def _sought(
     remote: Remote,
-    vector: object,
+    asked: tuple[object, str | None],
     examples: tuple[object, object],
     request: Message,
     options: SearchOptions,
 ) -> object:
-    """Returns what stands in the place of the vector."""
-    like, unlike = examples
-    if like is None and unlike is None:
-        return (await _embedded(remote, [vector], request, options))[0]
-    if vector is not None:
-        raise InvalidArgument("give either a vector or `like`, which takes vectors too")
-    return Recommend(like, unlike=unlike)
+    """Returns the top stage, or one dense vector if that is all."""
+    (vector, text), (like, unlike) = asked, examples
+    if like is not None or unlike is not None:
+        if vector is not None:
+            raise InvalidArgument("give either a vector or `like`, which takes vectors too")
+        vector = Recommend(like, unlike=unlike)
+    if text is not None or _wants_tree(options):
+        return (await _embedded(remote, [top_stage(vector, text, options)], request, options))[0]
+    [vector] = await _embedded(remote, [vector], request, options)
+    return top_stage(vector, None, options) if is_tree(vector) else vector
+
+
+def _wants_tree(options: Mapping[str, Any]) -> bool:
+    return any(options.get(name) not in (None, False, (), []) for name in _OF_TREES)
 
 
 async def _embedded(
@@ -245,7 +277,7 @@ async def _search_trees(
         hits_each, key_type = _hit_count(request), _key_type(request, schema)
         found: list[Hits] = []
         for trees in _batches((Tree(top, hits_each, options, schema) for top in tops), hits_each):
-            batch = await _for_trees(remote, request, trees) | {
+            batch = await _for_trees(remote, request, trees, schema) | {
                 "queries": [tree.message for tree in trees]
             }
             answer = await remote.call("Search/SearchBatch", batch)
@@ -294,22 +326,37 @@ async def _with_tree(
     remote: Remote, top: Stage, request: Message, options: SearchOptions, schema: Schema
 ) -> Message:
     tree = Tree(top, _hit_count(request), options, schema)
-    return await _for_trees(remote, request, [tree]) | {"query": tree.message}
+    return await _for_trees(remote, request, [tree], schema) | {"query": tree.message}
 
 
-async def _for_trees(remote: Remote, request: Message, trees: list[Tree]) -> Message:
-    """Highlights need their texts, to turn ranges of bytes into ranges of characters."""
-    if not remote.channel.is_probed and any(tree.is_loose for tree in trees):
+async def _for_trees(
+    remote: Remote, request: Message, trees: list[Tree], schema: Schema
+) -> Message:
+    if any(tree.is_later for tree in trees):
+        await check_level(remote)
+    elif not remote.channel.is_probed and any(tree.is_loose for tree in trees):
         await models.check_server(remote)
     columns: list[str] = request.get("columns", [])
+    # Highlights need their texts, to turn ranges of bytes into ranges of characters.
     if request.get("highlight") and not {"*", "**"} & set(columns):
         searched = [name for tree in trees for name in tree.text_columns]
         columns = list(dict.fromkeys(columns + searched))
-    return request | {"vector_column": None, "columns": columns}
+    request = request | {"vector_column": None, "columns": columns}
+    if filter := request.get("filter"):
+        shared = {name for tree in trees for name in tree.shared_names}
+        foreign = shared - parameter_names(filter["text"] or "")
+        own = {name: it for name, it in filter["parameters"].items() if name not in foreign}
+        request["filter"] = filter | {"parameters": own} if filter["text"] or own else None
+    _check_parameters(request)
+    for tree in trees:
+        await add_scores(remote, request, tree, schema)
+    return request
 
 
 def _hits(batch: Message, answer: Message, schema: Schema, key_type: str | None) -> Hits:
-    if {of["column"] for of in batch["highlights"]} - {of["name"] for of in batch["columns"]}:
+    if {of["column"] for of in batch["highlights"] if not of["snippet"]} - {
+        of["name"] for of in batch["columns"]
+    }:
         raise InvalidArgument("the text index has changed; search again")
     return Hits(batch, answer, schema, key_type)
 
@@ -320,6 +367,7 @@ def _request(k: int, options: Mapping[str, Any]) -> Message:
         return request
     check_keywords(options, _OPTIONS)
     params: Message = {}
+    parameters, text = options.get("parameters"), options.get("filter")
     for name, value in options.items():
         if value is None or value is False or name in _OF_STAGES:
             continue
@@ -327,13 +375,29 @@ def _request(k: int, options: Mapping[str, Any]) -> Message:
             params[name] = value
         elif name in ("partial_ok", "consistency", "balance"):
             request.setdefault("options", {})[name] = value
+        elif name == "snippets":
+            request["snippet_characters"] = _SNIPPET_CHARACTERS if value is True else value
+        elif name == "facets":
+            request[name] = facet_messages(value, parameters)
+        elif name == "order_by":
+            request[name] = [filter_message(it, used_by([it], parameters)) for it in listed(value)]
         else:
             request[name] = listed(value) if name == "columns" else value
     if len(params) - ("allow_cached" in params) > 1:
         raise InvalidArgument("give only one of `min_recall`, `effort` and `exact`")
     request["params"] = params or None
-    request["filter"] = filter_message(options.get("filter"), options.get("parameters"))
+    if parameters:
+        others = [it["filter"] for it in request.get("facets", ())] + request.get("order_by", [])
+        foreign = {name for it in others if it for name in it["parameters"]} - parameter_names(text)
+        parameters = {name: it for name, it in parameters.items() if name not in foreign}
+    # Without a text, the parameters must be those of stages.
+    request["filter"] = filter_message("" if text is None and parameters else text, parameters)
     return request
+
+
+def _check_parameters(request: Message) -> None:
+    if (filter := request.get("filter")) and not filter["text"] and filter["parameters"]:
+        raise InvalidArgument("there are `parameters`, but no filter that uses them")
 
 
 def _hit_count(request: Message) -> int:
@@ -341,4 +405,5 @@ def _hit_count(request: Message) -> int:
 
 
 def _key_type(request: Message, schema: Schema) -> str | None:
-    return schema.scalar(request["group_by"])["type"] if request.get("group_by") else None
+    name = request.get("group_by")
+    return schema.scalar(name)["type"] if name and name.isidentifier() else None

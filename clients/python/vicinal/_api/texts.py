@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+from typing import Any
 
 from .._data.declaration import TextIndex, text_message
 from .._data.schema import Schema
@@ -9,8 +10,11 @@ from .._data.words import Word, character_spans, query_text
 from ..errors import AlreadyExists, InvalidArgument, NotFound, PermissionDenied, Unimplemented
 from ..types import Message, TextColumns
 from .handles import CollectionHandle, Remote, remote_of
+from .levels import check_level
 
 _TOO_OLD = "the server is too old for text indexes and sparse columns; upgrade it"
+
+_LATER = ("symbols", "stop_words", "synonyms")
 
 
 async def add_text_index(
@@ -21,7 +25,7 @@ async def add_text_index(
     exist_ok: do nothing if the same index exists.
     """
     remote, wanted = remote_of(self), text_message(name, index)
-    await check_server(remote)
+    await (check_level if has_later_settings(wanted) else check_server)(remote)
     try:
         await remote.call("Collections/AddColumn", {"text": wanted})
     except (AlreadyExists, InvalidArgument):
@@ -68,6 +72,15 @@ async def check_server(remote: Remote) -> None:
         raise Unimplemented(_TOO_OLD) from None
 
 
+def _is_set(value: str | Message | None) -> bool:
+    return any(value.values()) if isinstance(value, dict) else bool(value)
+
+
+def has_later_settings(index: Message) -> bool:
+    """Whether an older server would ignore a part of a text index."""
+    return any(_is_set(index.get(key)) for key in _LATER)
+
+
 async def check_kept(remote: Remote, wanted: Schema) -> None:
     """During a cluster's upgrade, an older node than the checked one may take the declaration."""
     name, found = wanted.spec["name"], await remote.fresh_schema()
@@ -87,7 +100,10 @@ def difference(wanted: Message, schema: Schema) -> str | None:
         return f"without the text index `{name}`"
     found = settings(schema.texts[name])
     for key, value in settings(wanted).items():
-        own = found[key]
+        own: Any = found.get(key)
+        # These keep their value if they are left out, and are not told if they are empty.
+        if key in _LATER and (value is None or not (own or _is_set(value))):
+            continue
         if not (math.isclose(own, value, rel_tol=1e-6) if key in ("k1", "b") else own == value):
             own = f"{own:g}" if isinstance(own, float) else own
             return f"with {key} {own} in the text index `{name}`, not {value}"

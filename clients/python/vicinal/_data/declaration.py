@@ -2,12 +2,12 @@
 
 import re
 import typing
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from types import NoneType, UnionType
 from typing import Any, Literal, TypedDict
 
-from .._names import check_keywords
+from .._names import check_keywords, listed
 from .._native import column_name
 from .._warning import warn
 from ..errors import InvalidArgument
@@ -53,14 +53,14 @@ class _Record:
 class ServerModel(_Record):
     """A model in the server's configuration, which embeds the texts of writes and searches.
 
-    source: the column of `str` with the texts. As `embed` of `create`, it may be left to be found.
+    source: the column of `str` with the texts, or several. As `embed` of `create`, it may be left to be found.
     query_prefix, row_prefix: what is put before the texts, if not as the configuration says.
     """
 
     def __init__(
         self,
         name: str,
-        source: str | None = None,
+        source: Names | None = None,
         *,
         query_prefix: str | None = None,
         row_prefix: str | None = None,
@@ -126,12 +126,19 @@ class SparseVector(_Record):
 
 
 class TextIndex(_Record):
-    """An index of the words in columns of `str` or `list[str]`. Only `k1` and `b` can change.
+    """An index of the words in columns of `str` or `list[str]`.
+
+    Only `k1`, `b`, `stop_words` and `synonyms` can change.
 
     columns: one name, several, or weights from 1 to 16 like {"title": 2, "body": 1}.
     language: the language whose stems are taken, like "english" or "en". None does not stem.
     split: "code" also cuts `camelCase`, and keeps `snake_case` whole beside its parts.
-    accents: whether Latin and Greek letters lose theirs.
+        "products" finds `MT-1023` by its parts and as a whole.
+    accents: whether letters lose the marks that people leave out.
+    symbols: signs that count as letters, like "+#".
+    stop_words: words that make no hit alone: a language's name for its usual ones, or a list.
+    synonyms: lists of words or phrases that find each other, and one-way entries like
+        {"nyc": ["new york"]}. For these three, None keeps what the index has.
     positions: whether phrases can be searched.
     k1, b: how much the repeats of a word and the length of a row count in BM25.
     """
@@ -141,11 +148,14 @@ class TextIndex(_Record):
         columns: TextColumns,
         *,
         language: str | None = None,
-        split: Literal["words", "code"] = "words",
+        split: Literal["words", "code", "products"] = "words",
         accents: Literal["fold", "keep"] = "fold",
         positions: bool = True,
         k1: float = 1.2,
         b: float = 0.75,
+        symbols: str | None = None,
+        stop_words: Names | None = None,
+        synonyms: Sequence[Sequence[str] | Mapping[str, Names]] | None = None,
     ) -> None:
         self.columns = columns
         self.language = language
@@ -154,6 +164,9 @@ class TextIndex(_Record):
         self.positions = positions
         self.k1 = k1
         self.b = b
+        self.symbols = symbols
+        self.stop_words = stop_words
+        self.synonyms = synonyms
 
 
 class Column(_Record):
@@ -314,7 +327,8 @@ def _embed_message(column: str, model: object) -> Message | None:
             "a function that runs here is given to `create` or `collection`"
         )
     prefixes = {"query_prefix": model.query_prefix, "row_prefix": model.row_prefix}
-    return {"model": model.name, "from": column_name(model.source), **prefixes}
+    first, *others = map(column_name, listed(model.source))
+    return {"model": model.name, "from": first, "also_from": others, **prefixes}
 
 
 def multi_column_message(name: str, column: MultiVector) -> Message:
@@ -345,7 +359,28 @@ def text_message(name: str, declared: Any) -> Message:
         raise InvalidArgument(f"a weight in text index `{name}` cannot be 0; give 1 to 16")
     columns = [{"name": column_name(str(key)), "weight": it} for key, it in weights.items()]
     language = language_name(index.language)
-    return vars(index) | {"name": name, "columns": columns, "language": language}
+    lists = {"stop_words": _stop_words(index.stop_words), "synonyms": _synonyms(index.synonyms)}
+    return vars(index) | {"name": name, "columns": columns, "language": language} | lists
+
+
+def _stop_words(given: Names | None) -> Message | None:
+    if isinstance(given, str):
+        return {"language": language_name(given), "words": []}
+    return None if given is None else {"language": "", "words": list(given)}
+
+
+def _synonyms(given: Any) -> Message | None:
+    if given is None:
+        return None
+    entries: list[Message] = []
+    for entry in given if is_many(given) else [given]:
+        if is_mapping(entry):
+            entries += [{"words": [word], "also": listed(also)} for word, also in entry.items()]
+        elif is_many(entry):
+            entries.append({"words": list(entry), "also": []})
+        else:
+            raise InvalidArgument(f'synonyms are like [["tv", "television"]], not {shown(given)}')
+    return {"entries": entries}
 
 
 def scalar_message(name: str, declared: object) -> Message:

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import copy
 import os
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any, cast
 
 from .._lazy import np
+from .._names import listed
 from ..errors import InvalidArgument
 from ..onnx import Model
-from ..types import Embed, Message
+from ..types import Embed, Message, Names
 from .declaration import ServerModel
 from .encoding import numbers, vectors_message
 from .frames import column_values
@@ -29,6 +31,12 @@ def is_blank(text: object) -> bool:
     return not text.strip() if isinstance(text, str) else is_null(text)
 
 
+def joined_text(values: Iterable[Any]) -> str:
+    """The text of a row with these values, each a string or a list of them."""
+    texts = (text for value in values for text in (value if is_many(value) else [value]))
+    return "\n\n".join(text for text in texts if not is_blank(text))
+
+
 def text_column(schema: Schema) -> str:
     """The column to embed if none is named: `text`, the only one of strings, or the indexed one."""
     strings = [
@@ -45,9 +53,9 @@ def text_column(schema: Schema) -> str:
 
 
 class Embedder:
-    """A function, the column of its texts and that of its vectors."""
+    """A function, the columns of its texts and that of its vectors."""
 
-    def __init__(self, embed: object, source: str | None, column: str | None) -> None:
+    def __init__(self, embed: object, source: Names | None, column: str | None) -> None:
         if isinstance(embed, (str, os.PathLike)):
             embed = Model(cast(str, embed))
         if not (callable(embed) or _is_model(embed)):
@@ -56,16 +64,25 @@ class Embedder:
                 "or an object with `embed_documents` and `embed_query`"
             )
         self._embed: Any = embed
-        self._source, self._column = source, column
+        self._sources, self._column = listed(source or ()), column
 
-    def source(self, schema: Schema) -> str:
-        """The name of the column with the texts."""
-        if self._source is None:
-            return text_column(schema)
-        column = schema.scalar(schema.name_of(self._source))
-        if column["type"] != "string" or column.get("is_array"):
-            raise InvalidArgument(f"`embed_from` names `{self._source}`, which has no strings")
-        return str(column["name"])
+    @property
+    def model(self) -> Model | None:
+        return self._embed if isinstance(self._embed, Model) else None
+
+    def or_from(self, sources: list[str]) -> Embedder:
+        """Returns one that embeds these columns, unless `embed_from` has named others."""
+        other = copy.copy(self)
+        other._sources = self._sources or sources
+        return other
+
+    def sources(self, schema: Schema) -> list[str]:
+        """The names of the columns with the texts."""
+        columns = [schema.scalar(schema.name_of(name)) for name in self._sources]
+        for name, column in zip(self._sources, columns, strict=True):
+            if column["type"] != "string" or column.get("is_array"):
+                raise InvalidArgument(f"`embed_from` names `{name}`, which has no strings")
+        return [column["name"] for column in columns] or [text_column(schema)]
 
     def column(self, schema: Schema) -> Message:
         """The column for the vectors."""
@@ -74,12 +91,12 @@ class Embedder:
     async def vectors(self, texts: list[str], *, are_queries: bool, suspends: bool) -> Values:
         """Calls the function once. With `suspends`, it does not block the event loop."""
         if not _is_model(self._embed):
-            answer = await _called(self._embed, texts, suspends=suspends)
+            answer = await called(self._embed, texts, suspends=suspends)
         elif are_queries:
             of_query = self._embed.embed_query
-            answer = [await _called(of_query, text, suspends=suspends) for text in texts]
+            answer = [await called(of_query, text, suspends=suspends) for text in texts]
         else:
-            answer = await _called(self._embed.embed_documents, texts, suspends=suspends)
+            answer = await called(self._embed.embed_documents, texts, suspends=suspends)
         if not (is_many(answer) or is_scipy(answer)):
             raise InvalidArgument(f"{_CONTRACT}, not {shown(answer)}")
         return column_values("the result of `embed`", answer)
@@ -97,7 +114,7 @@ class Embedder:
 
 
 def embedder(
-    embed: Embed | ServerModel | None, source: str | None, column: str | None
+    embed: Embed | ServerModel | None, source: Names | None, column: str | None
 ) -> Embedder | None:
     """Reads the arguments `embed`, `embed_from` and `embed_into`."""
     if embed is None and (source or column):
@@ -148,7 +165,7 @@ def _is_model(embed: object) -> bool:
     return hasattr(embed, "embed_documents") and hasattr(embed, "embed_query")
 
 
-async def _called(function: Callable[[Any], object], given: object, *, suspends: bool) -> object:
+async def called(function: Callable[[Any], object], given: object, *, suspends: bool) -> Any:
     def call() -> object:
         try:
             answer = function(given)

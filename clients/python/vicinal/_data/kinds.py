@@ -77,7 +77,9 @@ def _list_type(parts: list[Values]) -> str:
         if has_nulls:
             return "json"
         kinds.update(_kinds(items))
-    item = "float64" if kinds == {"int64", "float64"} else kinds.pop() if len(kinds) == 1 else "json"
+    item = (
+        "float64" if kinds == {"int64", "float64"} else kinds.pop() if len(kinds) == 1 else "json"
+    )
     return "json" if item in ("json", "mixed", "list") else f"array<{item}>"
 
 

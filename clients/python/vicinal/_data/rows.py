@@ -10,6 +10,7 @@ from .._lazy import np, optional
 from ..errors import Conflict, InvalidArgument
 from ..types import Message
 from .decoding import Decoded, decode_column, decode_ids, joined
+from .facets import facet_counts
 from .schema import Schema
 from .values import Array, from_message
 from .words import Highlight, character_spans
@@ -222,18 +223,48 @@ class Hits(Rows):
 
     @property
     def highlights(self) -> list[list[Highlight]]:
-        """With `highlight=True`, for each hit its texts that have words of the search."""
+        """For each hit its texts that have words of the search, or with `snippets` parts of them."""
         if self._highlights is None:
             found: list[list[Highlight]] = [[] for _ in self.ids]
-            names = {of["column"] for of in self._batch["highlights"]}
+            names = {of["column"] for of in self._batch["highlights"] if not of["snippet"]}
             texts: Message = {name: self[str(name)] for name in names}
             for of in self._batch["highlights"]:
-                hit, value = int(of["hit"]), texts[of["column"]][of["hit"]]
+                hit, value = int(of["hit"]), of["snippet"] or texts[of["column"]][of["hit"]]
                 text = value if isinstance(value, str) else value[of["item"]]
                 spans = character_spans(text, zip(of["starts"], of["ends"], strict=True))
                 found[hit].append(Highlight(of["column"], of["item"], text, spans))
             self._highlights = found
         return self._highlights
+
+    @property
+    def total(self) -> int | None:
+        """With `total=True` or facets, the rows that the words match and that vectors hand up."""
+        return matches["total"] if (matches := self._batch["matches"]) else None
+
+    @property
+    def total_is_bounded(self) -> bool:
+        """Whether a stage has handed up all that its `depth` allows, so that more might match."""
+        return bool(self._batch["matches"] and self._batch["matches"]["is_bounded"])
+
+    @property
+    def facets(self) -> dict[str, dict[Any, int]]:
+        """For each facet's column, the matches of each value, or of each `(lower, upper)`.
+
+        A second facet of one column has a `_` behind its name.
+        """
+        found: dict[str, dict[Any, int]] = {}
+        matches: Message = self._batch["matches"] or {"facets": []}
+        for counts in matches["facets"]:
+            name: str = counts["column"]
+            while name in found:
+                name += "_"
+            found[name] = facet_counts(counts, self._schema)
+        return found
+
+    @property
+    def ended_by_depth(self) -> bool:
+        """Whether there are fewer than `k` hits or groups because a stage has reached its `depth`."""
+        return bool(self._batch["ended_by_depth"])
 
     @property
     def higher_is_nearer(self) -> bool:
@@ -281,7 +312,7 @@ class Hits(Rows):
         """A text with matches shows those, in place of its beginning."""
         cells = dict(zip(self.columns, super()._cells(escape, marks), strict=True))
         for line, highlights in enumerate(self.highlights[:_SHOWN_ROWS], 1):
-            for found in reversed(highlights):
+            for found in reversed([it for it in highlights if it.column in cells]):
                 part = found.excerpt(_SHOWN_CHARACTERS)
                 marked = part.marked(*marks, escape=lambda text: escape(_printable(text)))
                 cells[found.column][line] = marked

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import copy
 import re
 from typing import Any
 
 from ..errors import InvalidArgument
-from ..query import Diverse, Formula, Fuse, Nearest, Recommend, Stage, Text
+from ..query import Diverse, Formula, Fuse, Nearest, Recommend, Rerank, Stage, Text
 from ..types import Message, SearchOptions
 from .encoding import checked_ids, ids_message, key_message, numbers, vectors_message
 from .multi import checked_matrix, multi_message
 from .schema import Schema
 from .sparse import Entries, entries, is_sparse, sparse_message
-from .values import MISFITS, filter_message, is_many, shown
+from .values import MISFITS, filter_message, is_many, parameter_names, shown, used_by
 from .words import query_text
 
 _DEPTH_DEFAULT = 100
@@ -25,12 +26,38 @@ def is_tree(vector: object) -> bool:
 
 
 def top_stage(vector: object, text: str | None, options: SearchOptions) -> Stage:
-    if options.get("fuse") and (vector is None or text is None):
-        raise InvalidArgument("`fuse` goes with both a vector and `text`")
-    if vector is None and text is not None:
-        return Text(text)
-    stage = vector if isinstance(vector, Stage) else Nearest(vector)
-    return stage if text is None else Fuse(stage, Text(text), method=options.get("fuse") or "rrf")
+    weight, depth, model = options.get("text_weight"), options.get("depth"), options.get("rerank")
+    given = [name for name in ("fuse", "text_weight") if options.get(name) is not None]
+    if given and (vector is None or text is None):
+        raise InvalidArgument(f"`{given[0]}` goes with both a vector and `text`")
+    if vector is None and (text is not None or has_page(options)):
+        stage: Stage = Text(text or "")
+    else:
+        stage = vector if isinstance(vector, Stage) else Nearest(vector)
+        if text is not None:
+            stage = Fuse(stage, Text(text, weight=weight), method=options.get("fuse") or "rrf")
+    if model is not None:
+        question = text or (vector if isinstance(vector, str) else None)
+        if question is None:
+            raise InvalidArgument("`rerank` needs a question: `text`, a sentence, or a `Rerank`")
+        return Rerank(question, stage, model=model, depth=depth)
+    if depth is not None:
+        if depth == 0:
+            raise InvalidArgument("`depth` cannot be 0; a stage hands up at least one row")
+        stage = copy.copy(stage)
+        stage.options = stage.options | {"depth": depth}
+    return stage
+
+
+def has_page(options: SearchOptions) -> bool:
+    """Whether the matches are counted or ordered."""
+    return bool(options.get("total") or options.get("facets") or options.get("order_by"))
+
+
+def stage_filters(stage: Stage) -> list[object]:
+    """The texts of one stage that may have parameters."""
+    own = stage.expression if isinstance(stage, Formula) else getattr(stage, "scope", None)
+    return [stage.options.get("filter"), own]
 
 
 def dense_message(vector: object, column: str | None, schema: Schema) -> Message:
@@ -71,6 +98,12 @@ class Tree:
         self.text_columns: list[str] = []
         self.is_loose = False
         """Whether words may be mistyped or begun. An older server would ignore that."""
+        self.is_later = has_page(options) or bool(options.get("snippets"))
+        """Whether it needs feature level 16."""
+        self.reranks: list[tuple[Rerank, Message]] = []
+        """The stages whose model runs here, with their messages."""
+        self.shared_names: set[str] = set()
+        """The parameters of the search that its stages use."""
         self.message = self._stage(top)
 
     def _stage(self, stage: Stage) -> Message:
@@ -78,6 +111,9 @@ class Tree:
         filter, parameters = message.pop("filter", None), message.pop("parameters", None)
         scope = stage.scope if isinstance(stage, Text) else None
         second = stage.expression if isinstance(stage, Formula) else scope
+        shared = used_by(stage_filters(stage), self._options.get("parameters"))
+        self.shared_names |= shared.keys()
+        parameters = shared | dict[str, object](parameters or ())
         message["filter"] = self._filter(filter, parameters, second)
         if isinstance(stage, Text):
             message["text"] = self._text(stage) | {"scope": self._filter(scope, parameters, filter)}
@@ -93,13 +129,15 @@ class Tree:
             searched = self._options.get("vector_column")
             column = stage.column or (searched if searched in self._schema.vectors else None)
             message["diverse"] = {"column": column, "diversity": stage.diversity}
+        elif isinstance(stage, Rerank):
+            message["rerank"] = self._rerank(stage)
         self.row_count += max(self._depth, message.get("depth") or 0)
         return message | {"inputs": [self._stage(it) for it in stage.inputs]}
 
     def _filter(self, text: object, parameters: Any, other: object) -> Message | None:
         """Leaves out the parameters that only the stage's other filter uses."""
         if parameters and other is not None:
-            foreign = _parameter_names(other) - _parameter_names(text)
+            foreign = parameter_names(other) - parameter_names(text)
             parameters = {name: it for name, it in parameters.items() if name not in foreign}
         message = filter_message(text, parameters)
         self.size += len(repr(message))
@@ -109,9 +147,10 @@ class Tree:
         text, index = query_text(stage.text), stage.index or self._options.get("text_index")
         self.size += len(text.encode())
         self.text_columns += [column["name"] for column in self._schema.text(index)["columns"]]
-        least = (
-            "all" if stage.min_words is None and self._options.get("all_words") else stage.min_words
-        )
+        least = stage.min_words
+        if least is None:
+            least = "all" if self._options.get("all_words") else self._options.get("min_words")
+        self.is_later |= isinstance(least, str) and least != "all"
         loose = {name: getattr(stage, name) or self._options.get(name) for name in _LOOSE}
         self.is_loose |= any(loose.values())
         return {
@@ -119,8 +158,16 @@ class Tree:
             "index": index,
             "syntax": stage.syntax or self._options.get("syntax"),
             **loose,
-            **({"all_words": True} if least == "all" else {"min_words": least}),
+            **_words_needed(least),
         }
+
+    def _rerank(self, stage: Rerank) -> Message:
+        message: Message = {"question": query_text(stage.question), "columns": stage.columns}
+        self.size, self.is_later = self.size + len(message["question"].encode()), True
+        if isinstance(stage.model, str) and "/" not in stage.model:
+            return message | {"model": stage.model}
+        self.reranks.append((stage, message))
+        return message
 
     def _nearest(self, stage: Nearest) -> Message:
         column = stage.column or self._options.get("vector_column")
@@ -186,5 +233,11 @@ def _params(stage: Nearest | Recommend) -> Message | None:
     return {name: value for name, value in own.items() if value is not None} or None
 
 
-def _parameter_names(filter: object) -> set[str]:
-    return set(re.findall(r"\{\s*(\w+)\s*\}", str(filter)))
+def _words_needed(least: int | str | None) -> Message:
+    if not isinstance(least, str):
+        return {"min_words": least}
+    if least == "all":
+        return {"all_words": True}
+    if not (share := re.fullmatch(r"(\d+) ?%", least)):
+        raise InvalidArgument(f'`min_words` is a number, "75%" or "all", not {shown(least)}')
+    return {"min_percent": int(share[1])}

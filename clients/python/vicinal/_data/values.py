@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import os
+import re
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, date, datetime, time, timedelta
@@ -232,13 +233,23 @@ def filter_message(text: object, parameters: Parameters | None) -> Message | Non
     return {"text": text, "parameters": values}
 
 
+def parameter_names(filter: object) -> set[str]:
+    return set(re.findall(r"\{\s*(\w+)\s*\}", str(filter)))
+
+
+def used_by(texts: Iterable[object], parameters: Parameters | None) -> dict[str, object]:
+    """Returns the parameters that any of the texts names."""
+    names = {name for text in texts if parameters for name in parameter_names(text)}
+    return {name: value for name, value in (parameters or {}).items() if name in names}
+
+
 def _parameter(value: object) -> Message:
     if is_many(value):
-        return {"list_value": {"values": [_constant(item) for item in value]}}
-    return _constant(value)
+        return {"list_value": {"values": [constant(item) for item in value]}}
+    return constant(value)
 
 
-def _constant(given: object) -> Message:
+def constant(given: object) -> Message:
     if is_null(given):
         raise ValueError("test for null with `is null`")
     value = plain(given)

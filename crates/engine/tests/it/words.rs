@@ -5,6 +5,7 @@ mod examples;
 mod life;
 mod multi;
 mod oracle;
+mod page;
 mod patterns;
 mod pruning;
 mod ranking;

@@ -81,7 +81,7 @@ fn a_decay_is_a_half_at_its_scale() {
     check("decay(timestamp, '2024-10-04', interval'30 days', 'gauss')", [1.0, 0.5, 0.0625]);
     check("decay(row.float64, 0, 1, 'LINEAR')", [0.5, 0.0, 0.0]);
     check("coalesce(decay(18, 0, int64), -1)", [-1.0, 0.25, -1.0]);
-    check("decay(geo_distance(int64, 0, 0, 0), 0, geo_distance(0, 0, 0, 9))", [1.0, 0.5, 0.0]);
+    check("decay(geo_distance(int64, 0, 0, 0), 0, geo_distance(0, 0, 0, 9))", [1.0, 0.5, NULL]);
 }
 
 #[test]

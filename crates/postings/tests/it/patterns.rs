@@ -16,13 +16,18 @@ fn spelled(word: u32) -> String {
 }
 
 fn build(rows: &[corpus::Row], names: &[String]) -> Postings {
-    let mut builder = TextBuilder::new(Analyser::default());
+    let mut builder = TextBuilder::new(analyser());
     for row in rows {
         let text =
             |at: usize| Vec::from_iter(row.0[at].iter().map(|of| &*names[*of as usize])).join(" ");
         builder.push([(text(0).as_str(), 3), (&text(1), 1)]);
     }
     builder.finish(&Cancel::never()).unwrap()
+}
+
+/// Its queries give the typed word no weight of its own, so a pattern is one word.
+fn analyser() -> Analyser {
+    Analyser { version: 1, ..Analyser::default() }
 }
 
 fn ranked(postings: &Postings, query: &Query, (set, k): (&Bitmap, usize)) -> Vec<Scored> {
@@ -49,7 +54,7 @@ fn a_pattern_scores_like_one_word_in_place_of_all_its_words() {
         let shape =
             ["# \"cdaaaaaaef\"", "+# \"baaaaa\"", "\"# baaaaa\"", "-# \"baaaaa\"", "#"][round % 5];
         let reading = Reading { has_syntax: true, has_typos: round % 3 > 0, ..Reading::default() };
-        let query = Query::read(Analyser::default(), &shape.replace('#', &item), reading).unwrap();
+        let query = Query::read(analyser(), &shape.replace('#', &item), reading).unwrap();
         let patterns = Vec::from_iter(query.patterns().map(|(_, pattern)| pattern.forms()));
         // A word cannot be spelled in two ways at once.
         let ([forms], false) = (
@@ -61,7 +66,7 @@ fn a_pattern_scores_like_one_word_in_place_of_all_its_words() {
         let alike = Vec::from_iter(
             names.iter().map(|of| if forms.has(of) { "x".into() } else { of.clone() }),
         );
-        let plain = Query::with_syntax(Analyser::default(), &shape.replace('#', "x")).unwrap();
+        let plain = Query::with_syntax(analyser(), &shape.replace('#', "x")).unwrap();
         let (set, k) = (some_rows(&mut random, rows.len()), [3, 10, 5_000, 100][round % 4]);
         let expected = ranked(&build(&rows, &alike), &plain, (&set, k));
         assert_eq!(ranked(&postings, &query, (&set, k)), expected, "{query:?}");

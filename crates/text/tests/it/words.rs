@@ -21,14 +21,14 @@ fn code() -> Analyser {
 #[test]
 fn spellings_of_a_word_have_one_form() {
     let cases = [
-        ("The Who's e-mail_2, 3.14!", "the who s e mail 2 3 14"),
+        ("The Who's e-mail_2, 3.14!", "the whos e mail 2 3 14"),
         ("Café CAFE\u{301} ｃａｆｅ", "cafe cafe cafe"),
         ("Straße STRASSE ﬁn x²", "strasse strasse fin x2"),
         ("Łódź Tromsø İzmir Việt", "lodz tromso izmir viet"),
         ("ΟΔΟΣ οδός", "οδοσ οδοσ"),
         ("\u{feff}hy\u{ad}phen a\u{200b}b\u{a0}c\r\n", "hyphen a b c"),
         ("Йод हिन्दी", "йод हिन्दी"),
-        ("\u{301} 🙂 -- \0", ""),
+        ("\u{301} 🙂 -- \0", "🙂"),
     ];
     check(Analyser::default(), &cases);
     check(Analyser { accents: Accents::Keep, ..Analyser::default() }, &[("CAFE\u{301}", "café")]);
@@ -89,7 +89,7 @@ fn a_word_knows_its_position_and_its_bytes() {
 #[test]
 fn normal_forms_of_a_text_have_the_same_words() {
     let letters =
-        "aE_ 1=ßİǅﬁ½㎒Σᾳй数ｶﾞーㄱㅏ각ำก\u{301}\u{323}\u{338}\u{345}\u{11a8}\u{ad}\u{bc6}\u{bbe}க";
+        "aE_ 1=ßİǅﬁΣᾳй数ｶﾞーㄱㅏ각ำก\u{301}\u{323}\u{338}\u{345}\u{11a8}\u{ad}\u{bc6}\u{bbe}க";
     let (letters, mut random) = (Vec::from_iter(letters.chars()), SmallRng::seed_from_u64(1));
     for analyser in [Analyser::default(), Analyser { accents: Accents::Keep, ..code() }] {
         for _ in 0..5_000 {

@@ -5,6 +5,7 @@
 //! one.
 
 mod answers;
+mod documents;
 mod far;
 mod graphs;
 mod life;

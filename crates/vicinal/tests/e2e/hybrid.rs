@@ -2,6 +2,7 @@
 
 mod client;
 mod lists;
+mod pages;
 mod ranking;
 
 use crate::process::{Server, Setup, write_file};

@@ -394,6 +394,7 @@ pub(crate) fn free_address() -> SocketAddr {
 /// Writes a file.
 #[expect(clippy::disallowed_methods, reason = "files that tests hand to the binary")]
 pub(crate) fn write_file(path: &Path, bytes: impl AsRef<[u8]>) {
+    path.parent().map(std::fs::create_dir_all).transpose().expect("its folder");
     std::fs::write(path, bytes).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::f64::consts::PI;
 
-use vicinal_engine::{CollectionHandle, FuseMethod, RowFilter, Stage, StageKind, TreeSearch};
+use vicinal_engine::{CollectionHandle, FuseMethod, RowFilter, Search, Stage, StageKind, TreeSearch};
 use vicinal_types::{VectorInput, limits};
 
 use super::corpus::{Doc, Docs};
@@ -45,7 +45,20 @@ impl Oracle<'_> {
         let size = common.group_by.as_ref().map_or(1, |groups| groups.size);
         let depth = if trees[0].depth > 0 { trees[0].depth } else { 100.max(common.k * size) };
         let filters = [self.collection.row_rule(), common.filter.as_ref()];
-        let all = self.ranked(&trees[0], &filters, depth, &mut Tree::new(&trees[0]));
+        let mut factor = (common.group_by.is_some() && trees[0].depth == 0).then_some(1);
+        loop {
+            let mut tree = Tree::new(&trees[0]);
+            let groups = self.grouped(self.ranked(&trees[0], &filters, (depth, factor), &mut tree), common);
+            if groups.len() == common.k || !tree.may_grow {
+                return groups.concat();
+            }
+            factor = factor.map(|factor| 4 * factor);
+        }
+    }
+
+    /// The groups of the answer. Without `group_by`, each row is one.
+    pub(super) fn grouped(&self, all: Scores, common: &Search) -> Vec<Scores> {
+        let size = common.group_by.as_ref().map_or(1, |groups| groups.size);
         let (mut groups, mut places) = (Vec::<Scores>::new(), BTreeMap::new());
         for hit in all {
             let key = if common.group_by.is_some() { self.docs[&hit.0].group } else { Some(hit.0) };
@@ -53,48 +66,56 @@ impl Oracle<'_> {
             groups.resize(groups.len().max(at + 1), Vec::new());
             groups[at].push(hit);
         }
-        groups
-            .into_iter()
-            .skip(common.offset)
-            .take(common.k)
-            .flat_map(|rows| rows.into_iter().take(size))
-            .collect()
+        groups.iter_mut().for_each(|rows| rows.truncate(size));
+        groups.into_iter().skip(common.offset).take(common.k).collect()
     }
 
-    /// All rows of a stage, best first.
-    fn ranked(
+    /// All rows of a stage, best first. `depths` are the default one, and its factor if it may grow.
+    pub(super) fn ranked(
         &self,
         stage: &Stage,
         above: &[Option<&RowFilter>],
-        depth: usize,
+        depths: (usize, Option<usize>),
         tree: &mut Tree,
     ) -> Scores {
         let scope =
             if let StageKind::Text { scope, .. } = &stage.kind { scope.as_ref() } else { None };
         let filters = [above, &[stage.filter.as_ref(), scope]].concat();
+        let factor = depths.1.filter(|_| !matches!(stage.kind, StageKind::Diverse(..)));
+        let grown = limits::K_MAX.min(depths.0 * factor.unwrap_or(1));
         let inputs = Vec::from_iter(stage.inputs.iter().map(|input| {
-            let mut rows = self.ranked(input, &filters, depth, tree);
-            rows.truncate(if input.depth > 0 { input.depth } else { depth });
+            let mut rows = self.ranked(input, &filters, (depths.0, factor), tree);
+            let depth = if input.depth > 0 { input.depth } else { grown };
+            tree.may_grow |= factor.is_some() && input.depth == 0 && (depth..limits::K_MAX).contains(&rows.len());
+            let rest = rows.split_off(depth.min(rows.len()));
             if input.name == NAMED {
-                tree.named.clone_from(&rows);
+                tree.named = tree.numbers(input, &rows);
+            }
+            (input, rows, rest)
+        }));
+        let handed: BTreeSet<_> = inputs.iter().flat_map(|of| &of.1).map(|(id, _)| *id).collect();
+        let inputs = Vec::from_iter(inputs.into_iter().map(|(input, mut rows, rest)| {
+            if matches!(stage.kind, StageKind::Fuse(_)) && let Some(tied) = tied_score(input, &rows) {
+                rows.extend(rest.into_iter().filter(|(id, score)| *score == tied && handed.contains(id)));
+                if input.name == NAMED {
+                    tree.named = tree.numbers(input, &rows);
+                }
             }
             (input, rows)
         }));
         let mut all = self.scored(stage, &inputs, tree);
-        let handed: BTreeSet<_> =
-            inputs.iter().flat_map(|(_, rows)| rows).map(|(id, _)| *id).collect();
         all.retain(|(id, score)| {
             (inputs.is_empty() || handed.contains(id))
                 && !tree.examples.contains(id)
                 && stage.radius.is_none_or(|radius| merit(stage, *score) > merit(stage, radius))
                 && filters.iter().all(|filter| passes(*filter, &self.docs[id]))
         });
-        all.sort_by(|a, b| merit(stage, b.1).total_cmp(&merit(stage, a.1)).then(a.0.cmp(&b.0)));
+        all.sort_by(|a, b| exact(tree, stage, *b).total_cmp(&exact(tree, stage, *a)).then(a.0.cmp(&b.0)));
         all
     }
 
     /// The scores of all rows that can have one, in any order.
-    fn scored(&self, stage: &Stage, inputs: &[(&Stage, Scores)], tree: &Tree) -> Scores {
+    fn scored(&self, stage: &Stage, inputs: &[(&Stage, Scores)], tree: &mut Tree) -> Scores {
         let each = |score: &dyn Fn(&Doc) -> Option<f32>| {
             self.docs.iter().filter_map(|(id, doc)| Some((*id, score(doc)?))).collect()
         };
@@ -115,11 +136,11 @@ impl Oracle<'_> {
                 let words = meanings(text, *reading);
                 self.checked(&stage.kind, &self.bm25(&words, *words_min, scope.as_ref()))
             }
-            StageKind::Fuse(method) => fused(*method, inputs),
-            StageKind::Formula(formula) => tree.computed(formula, &inputs[0].1, self.docs),
+            StageKind::Fuse(method) => fused(*method, inputs, tree),
+            StageKind::Formula(formula) => tree.computed(stage, formula, &tree.numbers(inputs[0].0, &inputs[0].1), self.docs),
             StageKind::Diverse(_, diversity) => {
                 let (input, rows) = &inputs[0];
-                let merits = rows.iter().map(|(id, score)| (*id, merit(input, *score)));
+                let merits = rows.iter().map(|row| (row.0, exact(tree, input, *row)));
                 diverse(*diversity, &Vec::from_iter(merits), self.docs)
             }
             StageKind::Recommend(asked) => {
@@ -142,13 +163,20 @@ impl Oracle<'_> {
         let docs = Vec::from_iter(self.docs.iter().filter(|(_, doc)| is_counted(doc)));
         let (count, mut scores) = (docs.len() as f64, BTreeMap::new());
         let mean = docs.iter().map(|(_, doc)| length(doc)).sum::<f64>() / count;
-        for word in words {
-            let with = Vec::from_iter(docs.iter().filter(|(_, doc)| word.count(doc) > 0));
+        let with = |word: &Meaning| Vec::from_iter(docs.iter().filter(|(_, doc)| word.count(doc) > 0));
+        let weighed = words.iter().flat_map(|word| match &word.strict {
+            Some((strict, quarters)) if !with(strict).is_empty() => {
+                vec![(word, 1.0 - f64::from(*quarters) / 4.0), (strict, f64::from(*quarters) / 4.0)]
+            }
+            Some(_) | None => vec![(word, 1.0)],
+        });
+        for (word, weight) in weighed {
+            let with = with(word);
             let idf = (1.0 + (count - with.len() as f64 + 0.5) / (with.len() as f64 + 0.5)).ln();
             for (id, doc) in with {
                 let often = word.count(doc) as f64;
                 *scores.entry(**id).or_insert(0.0) +=
-                    idf * often * 2.2 / (often + 1.2 * (0.25 + 0.75 * length(doc) / mean));
+                    weight * idf * often * 2.2 / (often + 1.2 * (0.25 + 0.75 * length(doc) / mean));
             }
         }
         let different = BTreeSet::from_iter(words);
@@ -189,19 +217,31 @@ fn merit(stage: &Stage, score: f32) -> f64 {
     f64::from(if is_distance(stage) { -score } else { score })
 }
 
+/// A formula's result has 64 bits, and is minus infinity for null.
+fn exact(tree: &Tree, stage: &Stage, (id, score): (i64, f32)) -> f64 {
+    tree.result(stage, id).unwrap_or_else(|| merit(stage, score))
+}
+
+/// The score at which a fusion takes further rows of a search. Only words show a tie beyond their depth.
+fn tied_score(stage: &Stage, rows: &Scores) -> Option<f32> {
+    let (last, before) = rows.split_last().filter(|_| stage.inputs.is_empty())?;
+    (matches!(stage.kind, StageKind::Text { .. }) || before.last()?.1 == last.1).then_some(last.1)
+}
+
 #[expect(clippy::cast_possible_truncation, reason = "scores are f32")]
-fn fused(method: FuseMethod, inputs: &[(&Stage, Scores)]) -> Scores {
+fn fused(method: FuseMethod, inputs: &[(&Stage, Scores)], tree: &Tree) -> Scores {
     let mut sums = BTreeMap::new();
     for (stage, rows) in inputs {
-        let (all, count) =
-            (Vec::from_iter(rows.iter().map(|(_, score)| merit(stage, *score))), rows.len() as f64);
+        rows.iter().for_each(|row| _ = sums.entry(row.0).or_insert(0.0));
+        let all = Vec::from_iter(rows.iter().map(|row| exact(tree, stage, *row)).filter(|of| of.is_finite()));
+        let count = all.len() as f64;
         let mean = all.iter().sum::<f64>() / count;
         let deviation =
             (all.iter().map(|of| (of - mean).powi(2)).sum::<f64>() / (count - 1.0)).sqrt();
         for (at, own) in all.iter().enumerate() {
             let (most, least) = (all[0], all[all.len() - 1]);
             let value = match (method, &stage.kind) {
-                (FuseMethod::Rrf(k), _) => 1.0 / (f64::from(k) + (at + 1) as f64),
+                (FuseMethod::Rrf(k), _) => 1.0 / (f64::from(k) + (all.partition_point(|other| other > own) + 1) as f64),
                 (FuseMethod::MinMax, _) if most > least => (own - least) / (most - least),
                 (FuseMethod::MinMax, _) => 1.0,
                 (FuseMethod::Dbsf, _) if most > least => 0.5 + (own - mean) / (6.0 * deviation),

@@ -7,7 +7,7 @@ use vicinal_types::{
     TextIndex,
 };
 
-use super::corpus::{self, Doc, skewed, spelled};
+use super::corpus::{self, Doc, SYNONYMS, skewed, spelled};
 use super::rig::{NAMES, Rig, best, by_parts, found, hits, search, text, under};
 use crate::fixture;
 
@@ -23,6 +23,8 @@ pub(super) struct Meaning {
     typed: (String, bool, bool),
     /// For each word of the rows, whether it is meant.
     is_meant: Vec<bool>,
+    /// The typed word alone, and the quarters of the weight that go to it if some row has it.
+    pub(super) strict: Option<(Box<Self>, u8)>,
 }
 
 impl Meaning {
@@ -54,25 +56,18 @@ pub(super) fn meanings(text: &str, reading: Reading) -> Vec<Meaning> {
         let is_prefix =
             if has_star { reading.has_syntax } else { reading.ends_in_prefix && at == last };
         let has_typo = reading.has_typos && word.starts_with("words");
+        // The words differ only in digits, which no edit touches.
+        let synonym = SYNONYMS.iter().find(|(typed, _)| *typed == word).map(|(_, other)| *other);
         let is_meant = |other: &String| {
-            let mut ends = if is_prefix { 0 } else { other.len() }..=other.len();
-            ends.any(|end| {
-                other[..end] == word
-                    || has_typo && is_one_edit(&other.as_bytes()[..end], word.as_bytes())
-            })
+            *other == word || is_prefix && other.starts_with(&word) || synonym == Some(other)
         };
-        Meaning { is_meant: all.iter().map(is_meant).collect(), typed: (word, is_prefix, has_typo) }
+        let typed = (word.clone(), is_prefix, has_typo);
+        let alone = all.iter().map(|other| *other == word).collect();
+        let strict = Meaning { typed: typed.clone(), is_meant: alone, strict: None };
+        let strict = (is_prefix || has_typo || synonym.is_some()).then(|| (Box::new(strict), if synonym.is_some() { 1 } else { 3 }));
+        Meaning { is_meant: all.iter().map(is_meant).collect(), typed, strict }
     };
     text.split(", ").enumerate().map(meaning).collect()
-}
-
-fn is_one_edit(a: &[u8], b: &[u8]) -> bool {
-    let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();
-    match (&a[same..], &b[same..]) {
-        ([a, b, rest @ ..], [c, d, other @ ..]) if (a, b, rest) == (d, c, other) => true,
-        ([_, rest @ ..], other) | (other, [_, rest @ ..]) if rest == other => true,
-        (a, b) => a.get(1..).is_some_and(|rest| b.get(1..) == Some(rest)),
-    }
 }
 
 fn read(query: &str, how: Reading) -> Stage {
@@ -97,7 +92,7 @@ fn an_explanation_under_a_rule_is_that_of_the_callers_own_rows() {
         Vec::from_iter(plan.words.into_iter().map(|of| (of.word, of.rows, of.summand)))
     };
     let (own, all) = (words(&rig.named("own")), words(&rig.named("one")));
-    assert_eq!(Vec::from_iter(own.iter().map(|of| &of.0)), ["w1*", "w25*", "words700~1"]);
+    assert_eq!(Vec::from_iter(own.iter().map(|of| &of.0)), ["w1", "w1*", "w25", "w25*", "words700", "words700~1"]);
     assert!(own.iter().zip(&all).all(|(own, all)| own.1 < all.1), "{own:?} {all:?}");
     for name in NAMES {
         assert_eq!(words(&under(rig.named(name), "tenant = 3")), own);

@@ -20,7 +20,7 @@ pub(super) fn some_filter(random: &mut SmallRng, share: f64) -> Option<RowFilter
     random.random_bool(share).then(|| filter(FILTERS[random.random_range(0..FILTERS.len())].0))
 }
 
-fn stage(random: &mut SmallRng, levels: u32) -> Stage {
+pub(super) fn stage(random: &mut SmallRng, levels: u32) -> Stage {
     let count = if levels > 1 && random.random_bool(0.5) { random.random_range(1..=3) } else { 0 };
     let methods = [
         FuseMethod::Rrf(60.0),

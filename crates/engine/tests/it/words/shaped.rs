@@ -46,6 +46,10 @@ pub(super) struct Tree {
     pub(super) examples: BTreeSet<i64>,
     /// The rows that the stage [`NAMED`] has handed up.
     pub(super) named: Scores,
+    /// Whether a stage has handed up all that a default depth allows.
+    pub(super) may_grow: bool,
+    /// The results of the formulas, by the address of the stage and the row.
+    results: BTreeMap<(usize, i64), f64>,
 }
 
 /// A dense or a sparse vector, by its indexes.
@@ -66,8 +70,17 @@ impl Tree {
         tree
     }
 
+    pub(super) fn result(&self, stage: &Stage, id: i64) -> Option<f64> {
+        self.results.get(&(std::ptr::from_ref(stage).addr(), id)).copied()
+    }
+
+    /// The rows whose score is not null.
+    pub(super) fn numbers(&self, stage: &Stage, rows: &Scores) -> Scores {
+        rows.iter().copied().filter(|row| self.result(stage, row.0).is_none_or(f64::is_finite)).collect()
+    }
+
     #[expect(clippy::cast_possible_truncation, reason = "scores are f32")]
-    pub(super) fn computed(&self, formula: &RowFilter, first: &Scores, docs: &Docs) -> Scores {
+    pub(super) fn computed(&mut self, stage: &Stage, formula: &RowFilter, first: &Scores, docs: &Docs) -> Scores {
         let known = FORMULAS.iter().find(|(text, _)| *text == formula.expression.text());
         let [first, named] = [first, &self.named].map(|rows| {
             BTreeMap::from_iter(rows.iter().map(|(id, score)| (*id, f64::from(*score))))
@@ -75,7 +88,9 @@ impl Tree {
         let score = |(&id, doc)| {
             let values =
                 Values { id, doc, score: first.get(&id).copied(), named: named.get(&id).copied() };
-            (id, known.expect("a known formula").1(&values).unwrap_or(0.0) as f32 + 0.0)
+            let result = known.expect("a known formula").1(&values).unwrap_or(f64::NEG_INFINITY) + 0.0;
+            self.results.insert((std::ptr::from_ref(stage).addr(), id), result);
+            (id, (result as f32).max(f32::MIN) + 0.0)
         };
         docs.iter().map(score).collect()
     }
@@ -84,17 +99,17 @@ impl Tree {
 /// `merits` are those of the input, best first. The kernel gives the last bit of a cosine.
 #[expect(clippy::cast_possible_truncation, reason = "scores are f32")]
 pub(super) fn diverse(diversity: f32, merits: &[(i64, f64)], docs: &Docs) -> Scores {
-    let (Some((_, most)), Some((_, least))) = (merits.first(), merits.last()) else {
-        return Vec::new();
-    };
+    let numbers = || merits.iter().map(|(_, merit)| *merit).filter(|merit| merit.is_finite());
+    let (most, least) = (numbers().next().unwrap_or(0.0), numbers().next_back().unwrap_or(0.0));
     let unit = |id: i64| {
         let [x, y] = docs[&id].vector.map(f64::from);
         [x, y].map(|own| (own / (x * x + y * y).sqrt().max(f64::MIN_POSITIVE)) as f32)
     };
     let mut rest = Vec::from_iter(merits.iter().map(|(id, merit)| {
-        (*id, unit(*id), if most > least { (merit - least) / (most - least) } else { 1.0 }, -1_f32)
+        let relevance = if most > least { (merit - least) / (most - least) } else { 1.0 };
+        (*id, unit(*id), if merit.is_finite() { relevance } else { 0.0 }, -1_f32)
     }));
-    let (diversity, mut picks, mut next) = (f64::from(diversity), Vec::new(), Some((0, 1.0)));
+    let (diversity, mut picks, mut next) = (f64::from(diversity), Vec::new(), merits.first().map(|_| (0, 1.0)));
     while let Some((at, score)) = next {
         let (id, picked, ..) = rest.remove(at);
         picks.push((id, score));

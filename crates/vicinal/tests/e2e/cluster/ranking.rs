@@ -38,7 +38,9 @@ inputs:
 
 /// A `~` is a space within an argument. The ids of examples are even, like those of the rows that
 /// pass the rule.
-const SEARCHES: [&str; 12] = [
+const SEARCHES: [&str; 14] = [
+    "--text elephants~wolves --facet meta[0].a --facet lat:50 --order-by -lat --snippets 20",
+    "--text wolves --id 2 --exact --total --group-by body",
     "--about elephants~7 --exact",
     "--like 2 --like 40 --unlike 6 --exact",
     "--like 2 --like 40 --unlike 6 --like-method best --exact",
@@ -109,7 +111,7 @@ impl Caller<'_> {
 
     fn search(&self, name: &str, flags: &str) -> String {
         let hits = self.run(&format!("search -c {name} {flags} -k 6 --json --columns org,m"));
-        assert_eq!(hits.lines().count(), 6, "{flags}: {hits}");
+        assert_eq!(hits.lines().filter(|line| line.contains("\"score\"")).count(), 6, "{flags}: {hits}");
         hits
     }
 }

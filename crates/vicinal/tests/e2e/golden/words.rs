@@ -1,7 +1,7 @@
 //! A data directory with text indexes and a sparse column, in files and in the log.
 
 use super::{check_released, kill_and_keep};
-use crate::process::{Server, Setup, write_file};
+use crate::process::{Server, Setup, until, write_file};
 
 const DECLARATION: &str = "\
 collection: words
@@ -44,7 +44,17 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn postings_of_released_versions_give_their_answers() {
-    check_released("words", Setup::new, answers, |_| ());
+    check_released("words", Setup::new, answers, is_renewed);
+}
+
+/// An index of the first analysis knows no columns in a query.
+fn is_renewed(server: &Server) {
+    let count = |text| {
+        let flags = ["--text", text, "--syntax", "-k", "500", "--json"];
+        server.run(&[&["search", "-c", "words"], &flags[..]].concat()).lines().count()
+    };
+    until("the index is built anew", || (count("title:dog") == 120).then_some(()));
+    assert!(count("dog") > 300);
 }
 
 /// Also generates the folder `words` of a release.
