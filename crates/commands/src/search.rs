@@ -305,7 +305,12 @@ fn print_table(pages: &[Found<Ranked>], limit: usize, args: &Args) -> Result<(),
         return Ok(());
     };
     let names = shown_names(&first.hits.rows);
-    let columns = names.iter().map(|name| (name.as_str(), Align::Left));
+    let marked = pages.iter().flat_map(|found| found.hits.highlights.iter().flatten());
+    let (cut, whole): (Vec<_>, Vec<_>) =
+        marked.filter(|of| !names.contains(&of.column)).partition(|of| !of.snippet.is_empty());
+    let [cut, hidden] =
+        [cut, whole].map(|all| BTreeSet::from_iter(all.into_iter().map(|of| &of.column)));
+    let columns = names.iter().chain(cut.iter().copied()).map(|name| (name.as_str(), Align::Left));
     let group = (!first.hits.groups.is_empty()).then_some(("group", Align::Left));
     let stages: Vec<_> =
         first.hits.stages.iter().map(|stage| format!("by {}", stage.name)).collect();
@@ -330,11 +335,9 @@ fn print_table(pages: &[Found<Ranked>], limit: usize, args: &Args) -> Result<(),
                 *cell = marked;
             }
         }
-        grid.row(heads.chain(stages).chain(cells));
+        let snippets = cut.iter().map(|name| highlights::cell((rows, row), name, &highlights[row]));
+        grid.row(heads.chain(stages).chain(cells).chain(snippets.map(Option::unwrap_or_default)));
     }
-    let marked = pages.iter().flat_map(|found| found.hits.highlights.iter().flatten());
-    let hidden: BTreeSet<_> =
-        marked.map(|of| &of.column).filter(|name| !names.contains(name)).collect();
     for name in hidden {
         output::note(format_args!("words were found in `{name}`, which --columns leaves out"));
     }

@@ -1,11 +1,10 @@
 //! The rules by which a text becomes words, and the normal forms of a word.
 
-use crate::cutter;
 use crate::folding::without_accents;
 use crate::language::{Language, UnknownLanguage};
+use crate::letters::Symbols;
 use std::borrow::Cow;
 use std::ops::Range;
-use vicinal_types::limits::SYMBOLS_MAX;
 use vicinal_types::{ANALYSIS_VERSION, TextIndex};
 
 /// The rules by which a text becomes words.
@@ -44,10 +43,6 @@ pub enum Accents {
     /// They tell words apart.
     Keep,
 }
-
-/// Some signs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Symbols([Option<char>; SYMBOLS_MAX]);
 
 /// A word of a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,12 +100,6 @@ impl Analyser {
         })
     }
 
-    /// Calls `visit` for each word, and returns the number of positions. A whole name comes after
-    /// its parts.
-    pub fn each_word(self, text: &str, visit: &mut dyn FnMut(Word<'_>)) -> u32 {
-        cutter::cut(self, text, visit)
-    }
-
     /// Names these rules and their version. Postings with another label have other words.
     pub fn label(self) -> String {
         let split = match self.split {
@@ -145,18 +134,6 @@ impl Analyser {
         let is_plain =
             self.accents == Accents::Keep || word.is_ascii() || word.chars().all(is_bare);
         if is_plain { word } else { without_accents(&word, self.is_first()).into() }
-    }
-}
-
-impl Symbols {
-    /// The signs of a text, which has at most [`SYMBOLS_MAX`].
-    pub fn of(signs: &str) -> Self {
-        let mut signs = signs.chars();
-        Self([(); _].map(|()| signs.next()))
-    }
-
-    pub(crate) fn iter(&self) -> impl Iterator<Item = char> {
-        self.0.iter().map_while(|sign| *sign)
     }
 }
 

@@ -31,7 +31,15 @@ struct Cutter<'a> {
     capital: Option<[usize; 3]>,
 }
 
-pub(crate) fn cut(analyser: Analyser, text: &str, visit: &mut dyn FnMut(Word<'_>)) -> u32 {
+impl Analyser {
+    /// Calls `visit` for each word, and returns the number of positions. A whole name comes after
+    /// its parts.
+    pub fn each_word(self, text: &str, visit: &mut dyn FnMut(Word<'_>)) -> u32 {
+        cut(self, text, visit)
+    }
+}
+
+fn cut(analyser: Analyser, text: &str, visit: &mut dyn FnMut(Word<'_>)) -> u32 {
     let symbols = (!analyser.is_first()).then_some(&analyser.symbols);
     let joiners = JOINERS.into_iter().filter(|_| analyser.split == Split::Products);
     let later = symbols.into_iter().flat_map(|symbols| symbols.iter().chain(['\'', '`']));

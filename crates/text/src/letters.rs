@@ -1,6 +1,5 @@
 //! The characters of a text in normal form, each with its class and its place in the text.
 
-use crate::analyser::Symbols;
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use icu_properties::props::{
     Alphabetic, DefaultIgnorableCodePoint, ExtendedPictographic, GeneralCategory,
@@ -8,6 +7,7 @@ use icu_properties::props::{
 };
 use icu_properties::{CodePointMapData, CodePointSetData};
 use std::ops::Range;
+use vicinal_types::limits::SYMBOLS_MAX;
 
 pub(crate) const NFKC: ComposingNormalizerBorrowed<'_> = ComposingNormalizerBorrowed::new_nfkc();
 pub(crate) const NFKD: DecomposingNormalizerBorrowed<'_> =
@@ -177,4 +177,20 @@ pub(crate) fn category(letter: char) -> GeneralCategory {
 
 pub(crate) fn script(letter: char) -> Script {
     CodePointMapData::<Script>::new().get(letter)
+}
+
+/// Some signs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Symbols([Option<char>; SYMBOLS_MAX]);
+
+impl Symbols {
+    /// The signs of a text, which has at most [`SYMBOLS_MAX`].
+    pub fn of(signs: &str) -> Self {
+        let mut signs = signs.chars();
+        Self([(); _].map(|()| signs.next()))
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = char> {
+        self.0.iter().map_while(|sign| *sign)
+    }
 }

@@ -30,8 +30,9 @@ mod phrase;
 mod query;
 mod snippet;
 
-pub use analyser::{Accents, Analyser, Spelling, Split, Symbols, Word};
+pub use analyser::{Accents, Analyser, Spelling, Split, Word};
 pub use language::{Language, UnknownLanguage};
+pub use letters::Symbols;
 pub use lexicon::Lexicon;
 pub use near::{Near, Verdict};
 pub use pattern::{Forms, Pattern};

@@ -16,7 +16,7 @@ pub(super) fn of_answer(hits: &[String], relevant: &HashMap<String, f64>, k: usi
     best.sort_by(|a, b| b.total_cmp(a));
     let first = found.iter().position(|grade| *grade > 0.0);
     [
-        discounted(&found) / discounted(&best),
+        discounted(&found) / discounted(&best) + 0.0,
         seen.iter().filter(|id| relevant.contains_key(**id)).count() as f64 / best.len() as f64,
         first.map_or(0.0, |at| 1.0 / (at + 1) as f64),
     ]

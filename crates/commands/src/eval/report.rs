@@ -77,6 +77,11 @@ pub(super) fn print(
         all
     };
     let all = Vec::from_iter(runs.iter().enumerate().map(figures));
+    if all.iter().all(|of| of["recall"] == 0.0) {
+        output::note(
+            "no hit is among the relevant ones; if the labels are no ids, name their column by --group-by",
+        );
+    }
     if form == Form::Json {
         return all.iter().try_for_each(output::json);
     }
@@ -110,7 +115,11 @@ pub(super) fn print(
         "\n{} queries. A difference is that of nDCG from {base}, with its 95 % interval.",
         queries.len()
     ))?;
-    // Whoever takes the best way wants to know its price.
+    print_losses(&all, against)
+}
+
+/// Whoever takes the best way wants to know its price.
+fn print_losses(all: &[Value], against: Option<&str>) -> Result<(), Failure> {
     let merit = |of: &&Value| {
         of["difference"]
             .as_f64()

@@ -54,27 +54,15 @@ pub(crate) fn declared_schema(
                     != (fixed_type(column), column.sparse, column.multi) =>
             {
                 let (has, declared) = (kind_of(column), kind_of(declared));
-                return refuse(format!(
-                    "the type of column `{}` (it is {has}; the declaration has {declared})",
-                    column.name
-                ));
+                let what = refuse(format!("the type of column `{}`", column.name));
+                return what.map_err(|error| {
+                    Error::invalid(format!("{error} (it is {has}; the declaration has {declared})"))
+                });
             }
             Some(declared) if declared.default != column.default => {
                 return refuse(format!("the default of column `{}`", column.name));
             }
-            Some(declared) if declared.is_far != column.is_far => {
-                return Err(Error::invalid(format!(
-                    "`far` of column `{}` of collection `{name}` is fixed when the column is made; declare `far: {}`, or add another column and write the values there",
-                    column.name, column.is_far
-                )));
-            }
-            Some(declared) if column.vector.nullable && !declared.vector.nullable => {
-                return Err(Error::invalid(format!(
-                    "vector column `{}` of collection `{name}` may have rows without a vector; declare it with `nullable: true`",
-                    column.name
-                )));
-            }
-            Some(_) => {}
+            Some(declared) => check_storage(name, column, declared)?,
             None => match drops {
                 ColumnDrops::Allowed => remove(&mut columns, column, to.schema.has_postings())?,
                 ColumnDrops::Refused => {
@@ -87,6 +75,23 @@ pub(crate) fn declared_schema(
         }
     }
     with_declared(columns, [&from.schema, &to.schema], next)
+}
+
+/// Refuses to move a column between the tiers, or to take its nulls away.
+fn check_storage(name: &str, column: &Column, declared: &Column) -> Result<()> {
+    if declared.is_far != column.is_far {
+        return Err(Error::invalid(format!(
+            "`far` of column `{}` of collection `{name}` is fixed when the column is made; declare `far: {}`, or add another column and write the values there",
+            column.name, column.is_far
+        )));
+    }
+    if column.vector.nullable && !declared.vector.nullable {
+        return Err(Error::invalid(format!(
+            "vector column `{}` of collection `{name}` may have rows without a vector; declare it with `nullable: true`",
+            column.name
+        )));
+    }
+    Ok(())
 }
 
 /// Refuses to mix the vectors of two models in one column.

@@ -34,8 +34,8 @@ use crate::search::Grouping;
 
 pub(super) use checked::{Action, Checked, Role, Text};
 pub(super) use examples::{Examples, Given, check_example_bytes};
-pub(super) use page::{CheckedFacet, Order, Sources};
-pub(super) use shaping::{Diverse, Formula};
+pub(super) use page::{CheckedFacet, Sources};
+pub(super) use shaping::{Diverse, Formula, Order};
 
 /// The rows that a stage hands up, unless k is more.
 const DEPTH: usize = 100;
@@ -370,7 +370,8 @@ impl Forest {
             }
             StageKind::Fuse(method) => Action::Fuse(method),
             StageKind::Formula(written) => {
-                let below = self.stages.iter().enumerate().skip(known.first);
+                let below =
+                    self.stages.iter().map(|stage| &*stage.name).enumerate().skip(known.first);
                 let formula = Formula::new(written, schema, self.now, known.inputs[0], below)?;
                 Action::Formula(Box::new(formula))
             }

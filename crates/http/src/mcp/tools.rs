@@ -296,6 +296,10 @@ fn for_agents(key: &str, mut schema: Value) -> Value {
     };
     let count = json!({ "type": "integer", "minimum": 1, "maximum": ROWS_MAX });
     match key {
+        "facets" => described(
+            json!({ "type": "array", "items": { "type": "string" } }),
+            "Count all matches by these columns, paths such as `meta.brand`, or units such as `month(created)`.",
+        ),
         "k" | "limit" => described(count, &format!("How many to return. Default: {ROWS}.")),
         "filter" => described(json!({ "type": "string" }), FILTERS),
         "text" => {

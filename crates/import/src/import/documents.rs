@@ -175,8 +175,7 @@ async fn open(
     client: &Client,
     Options { files, spec, tiering, .. }: &Options<'_>,
 ) -> Result<Collection, Failure> {
-    let (collection, Choices { text, metric, element, .. }) =
-        (client.collection(spec.name()), files.choices());
+    let (collection, Choices { text, .. }) = (client.collection(spec.name()), files.choices());
     match collection.describe().await {
         Err(error) if error.code() == Code::NotFound => {}
         described => {
@@ -213,6 +212,16 @@ async fn open(
             )));
         }
     }
+    client.create(tiering.declare(declaration(spec, files))?).await?;
+    output::note(format_args!(
+        "collection `{}` is created, with a row for each chunk",
+        collection.name()
+    ));
+    Ok(collection)
+}
+
+fn declaration(spec: &CollectionSpec, files: &FileArgs) -> CollectionSpec {
+    let Choices { text, metric, element, .. } = files.choices();
     let strings = ["path", "folder", "heading", "text"].into_iter();
     let spec = strings
         .fold(spec.clone().id(IdType::String), |spec, name| spec.column(name, ScalarType::String));
@@ -230,12 +239,7 @@ async fn open(
             metric.unwrap_or(Metric::Cosine),
         ));
     }
-    client.create(tiering.declare(spec)?).await?;
-    output::note(format_args!(
-        "collection `{}` is created, with a row for each chunk",
-        collection.name()
-    ));
-    Ok(collection)
+    spec
 }
 
 async fn import(

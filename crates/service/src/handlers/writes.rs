@@ -113,17 +113,11 @@ impl Service {
         look()?;
         let mut write = parse(&collection)?;
         look()?;
+        let asking = Asking { call, cancel, collection: &collection };
         let mut made = match collection.spec.schema.embeddings().count() {
             0 => Default::default(),
             // Boxed, so that other writes do not carry this state.
-            _ => {
-                Box::pin(self.embed_rows(
-                    Asking { call, cancel, collection: &collection },
-                    key,
-                    &mut write,
-                ))
-                .await?
-            }
+            _ => Box::pin(self.embed_rows(asking, key, &mut write)).await?,
         };
         if let Some(versions) = made.versions.take() {
             collection = collection.expecting(Some(versions));

@@ -34,5 +34,9 @@ fn hash_of(version: u32) -> u64 {
 #[test]
 fn other_words_need_a_new_version_of_the_analysis() {
     let all = Vec::from_iter((1..=Analyser::default().version).map(hash_of));
-    assert_eq!(all, [9_183_998_239_125_130_305, 17_744_111_794_706_214_032], "raise the version, and add its hash");
+    assert_eq!(
+        all,
+        [9_183_998_239_125_130_305, 17_744_111_794_706_214_032],
+        "raise the version, and add its hash"
+    );
 }

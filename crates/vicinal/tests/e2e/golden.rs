@@ -63,7 +63,11 @@ fn check_released(
         assert_eq!(answers(&server), expected);
         let (_, page) = server.http("/metrics");
         for built in ["\nvicinal_index_builds_total", "vicinal_scalar_index_build_seconds_count"] {
-            assert!(!page.contains(built), "{built}");
+            // Postings of an earlier analysis are built anew.
+            assert!(
+                !page.contains(built) || name == "words" && built.contains("scalar"),
+                "{built}"
+            );
         }
         then(&server);
     }

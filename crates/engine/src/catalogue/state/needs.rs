@@ -107,23 +107,22 @@ impl CatalogueCommand {
             Self::ReserveIds { count: _ } => NOTES,
             Self::Database(_) => DATABASES,
             Self::Rename(_) => RENAMING,
-            Self::Cluster(ClusterCommand::Placed { founders: _, command }) => {
-                command.need().max(CLUSTER)
-            }
-            Self::Cluster(
-                ClusterCommand::Admit(_)
-                | ClusterCommand::Describe { node: _, applicant: _ }
-                | ClusterCommand::Drain { node: _, is_draining: _ }
-                | ClusterCommand::Remove { node: _ }
-                | ClusterCommand::Secrets { version: _, text: _ }
-                | ClusterCommand::Replicas(_),
-            ) => CLUSTER,
-            Self::Cluster(ClusterCommand::GiveUp {
-                collection: _,
-                group: _,
-                version: _,
-                founders: _,
-            }) => GIVING_UP,
+            Self::Cluster(command) => command.need(),
+        }
+    }
+}
+
+impl ClusterCommand {
+    fn need(&self) -> NeededLevel {
+        match self {
+            Self::Placed { founders: _, command } => command.need().max(CLUSTER),
+            Self::Admit(_)
+            | Self::Describe { node: _, applicant: _ }
+            | Self::Drain { node: _, is_draining: _ }
+            | Self::Remove { node: _ }
+            | Self::Secrets { version: _, text: _ }
+            | Self::Replicas(_) => CLUSTER,
+            Self::GiveUp { collection: _, group: _, version: _, founders: _ } => GIVING_UP,
         }
     }
 }

@@ -6,11 +6,11 @@ use std::collections::HashMap;
 use vicinal_postings::{Bm25, SparseVector};
 use vicinal_segment::{MultiQuery, Recipe, RowName};
 use vicinal_text::Query;
-use vicinal_types::{Column, Effort, Metric, Nearer, VectorInput};
+use vicinal_types::{Column, Effort, Metric, Nearer, Result, Schema, VectorInput};
 
 use super::{Diverse, Examples, Formula, Order};
 use crate::request::trees::FuseMethod;
-use crate::trees::format::Row;
+use crate::trees::format::{Packed, Row};
 
 /// A stage whose names and defaults are resolved.
 pub(in crate::trees) struct Checked {
@@ -136,5 +136,39 @@ impl Checked {
             Action::Rerank(_) => "rerank",
             Action::Order(_) => "order",
         }
+    }
+}
+
+impl Checked {
+    /// The same stage without its examples, as a search for one vector.
+    pub(in crate::trees) fn with_vector(&self, schema: &Schema, vector: &Packed) -> Result<Self> {
+        let action = match &self.action {
+            Action::Dense {
+                column,
+                metric,
+                effort,
+                vector: VectorInput::Packed { element, .. },
+            } => {
+                let vector = VectorInput::Packed { element: *element, bytes: vector.0.clone() };
+                Action::Dense { column: column.clone(), metric: *metric, vector, effort: *effort }
+            }
+            Action::Sparse(recipe, _, effort) => {
+                Action::Sparse(recipe.clone(), vector.sparse()?, *effort)
+            }
+            Action::Multi(query, effort) => {
+                let element = schema.multi_column(&query.name)?.1.element();
+                let list = VectorInput::Packed { element, bytes: vector.0.clone() };
+                Action::Multi(MultiQuery::new(schema, &query.name, &list)?, *effort)
+            }
+            Action::Dense { .. }
+            | Action::Text(..)
+            | Action::Fuse(_)
+            | Action::Formula(_)
+            | Action::Rerank(_)
+            | Action::Order(_)
+            | Action::Diverse(_) => unreachable!("examples are given to a search of a column"),
+        };
+        let (inputs, name) = (self.inputs.clone(), self.name.clone());
+        Ok(Self { action, examples: None, inputs, name, ..*self })
     }
 }

@@ -12,7 +12,6 @@ use vicinal_types::{
     TenantKey, VectorInput, VectorType,
 };
 
-use super::{Action, Checked};
 use crate::request::trees::{Example, Recommend, RecommendMethod, Stage, StageKind};
 use crate::trees::format::{Packed, Queries};
 
@@ -187,40 +186,6 @@ impl Examples {
         };
         mixed.iter_mut().for_each(|x| *x = x.round().clamp(least, most));
         dense(&self.column, &VectorInput::Floats(mixed))
-    }
-}
-
-impl Checked {
-    /// The same stage without its examples, as a search for one vector.
-    pub(in crate::trees) fn with_vector(&self, schema: &Schema, vector: &Packed) -> Result<Self> {
-        let action = match &self.action {
-            Action::Dense {
-                column,
-                metric,
-                effort,
-                vector: VectorInput::Packed { element, .. },
-            } => {
-                let vector = VectorInput::Packed { element: *element, bytes: vector.0.clone() };
-                Action::Dense { column: column.clone(), metric: *metric, vector, effort: *effort }
-            }
-            Action::Sparse(recipe, _, effort) => {
-                Action::Sparse(recipe.clone(), vector.sparse()?, *effort)
-            }
-            Action::Multi(query, effort) => {
-                let element = schema.multi_column(&query.name)?.1.element();
-                let list = VectorInput::Packed { element, bytes: vector.0.clone() };
-                Action::Multi(MultiQuery::new(schema, &query.name, &list)?, *effort)
-            }
-            Action::Dense { .. }
-            | Action::Text(..)
-            | Action::Fuse(_)
-            | Action::Formula(_)
-            | Action::Rerank(_)
-            | Action::Order(_)
-            | Action::Diverse(_) => unreachable!("examples are given to a search of a column"),
-        };
-        let (inputs, name) = (self.inputs.clone(), self.name.clone());
-        Ok(Self { action, examples: None, inputs, name, ..*self })
     }
 }
 

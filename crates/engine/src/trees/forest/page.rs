@@ -1,10 +1,10 @@
 //! The facets and the order of a search, and where its matches come from.
 
-use vicinal_filter::{OrderKey, RowFilter, parse_timestamp};
+use vicinal_filter::{RowFilter, parse_timestamp};
 use vicinal_types::limits::{FACETS_MAX, GROUPS_MAX, RANGE_BOUNDS_MAX};
-use vicinal_types::{ArrayItem, Error, Nearer, Result, ScalarType, ScalarValue, Schema};
+use vicinal_types::{ArrayItem, Error, Result, ScalarType, ScalarValue, Schema};
 
-use super::{Action, Checked, Forest, NO_FILTER, Role};
+use super::{Action, Checked, Forest, NO_FILTER, Order, Role};
 use crate::reads::aggregate::KeyColumn;
 use crate::request::groups::GroupOrder;
 use crate::request::page::{Facet, ResultPage};
@@ -27,27 +27,6 @@ pub(in crate::trees) struct Sources {
     pub(in crate::trees) texts: Vec<usize>,
     /// Others, with the rows that they hand up.
     pub(in crate::trees) handed: Vec<usize>,
-}
-
-/// The stage that orders the matches. Its input gives the scores.
-pub(in crate::trees) struct Order {
-    pub(in crate::trees) written: Vec<RowFilter>,
-    /// With the [time](Forest::now) of this node.
-    pub(in crate::trees) keys: Vec<OrderKey>,
-    pub(in crate::trees) nearer: Nearer,
-}
-
-impl Order {
-    pub(in crate::trees) fn new(
-        written: &[RowFilter],
-        schema: &Schema,
-        now: i64,
-        nearer: Nearer,
-    ) -> Result<Self> {
-        let wrong = |error| Error::invalid(format!("in `order_by`, {error}"));
-        let keys = written.iter().map(|key| OrderKey::new(key, schema, now, nearer).map_err(wrong));
-        Ok(Self { keys: keys.collect::<Result<_>>()?, written: written.to_vec(), nearer })
-    }
 }
 
 impl Forest {

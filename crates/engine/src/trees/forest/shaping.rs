@@ -1,10 +1,8 @@
-//! The stages that shape the rows of their inputs: by a formula, or for diversity.
+//! The stages that shape the rows of their inputs: by a formula, by keys, or for diversity.
 
-use vicinal_filter::RowFilter;
+use vicinal_filter::{OrderKey, RowFilter};
 use vicinal_types::limits::{DIVERSE_ROWS_MAX, ROUND_VECTOR_BYTES_MAX};
-use vicinal_types::{Column, Error, Result, Schema, VectorType};
-
-use super::Checked;
+use vicinal_types::{Column, Error, Nearer, Result, Schema, VectorType};
 
 /// What a formula calls the score of its first input.
 const SCORE: &str = "score";
@@ -25,23 +23,44 @@ pub(in crate::trees) struct Diverse {
     pub(in crate::trees) diversity: f32,
 }
 
+/// The stage that orders the matches. Its input gives the scores.
+pub(in crate::trees) struct Order {
+    pub(in crate::trees) written: Vec<RowFilter>,
+    /// With the [time](Forest::now) of this node.
+    pub(in crate::trees) keys: Vec<OrderKey>,
+    pub(in crate::trees) nearer: Nearer,
+}
+
+impl Order {
+    pub(in crate::trees) fn new(
+        written: &[RowFilter],
+        schema: &Schema,
+        now: i64,
+        nearer: Nearer,
+    ) -> Result<Self> {
+        let wrong = |error| Error::invalid(format!("in `order_by`, {error}"));
+        let keys = written.iter().map(|key| OrderKey::new(key, schema, now, nearer).map_err(wrong));
+        Ok(Self { keys: keys.collect::<Result<_>>()?, written: written.to_vec(), nearer })
+    }
+}
+
 impl Formula {
-    /// `below` has all stages under it with their numbers. Only the caller has named any so far.
+    /// `below` has the numbers and names of all stages under it. Only the caller has named any so far.
     pub(super) fn new<'a>(
         written: RowFilter,
         schema: &Schema,
         now: i64,
         first_input: usize,
-        below: impl Iterator<Item = (usize, &'a Checked)>,
+        below: impl Iterator<Item = (usize, &'a str)>,
     ) -> Result<Self> {
         let (mut names, mut stages) = (vec![SCORE.to_owned()], vec![first_input]);
-        for (at, stage) in below.filter(|(_, stage)| !stage.name.is_empty()) {
-            if stage.name == SCORE {
+        for (at, name) in below.filter(|(_, name)| !name.is_empty()) {
+            if name == SCORE {
                 return Err(Error::invalid(format!(
                     "a formula calls the score of its first input `{SCORE}`; rename the stage of that name"
                 )));
             }
-            names.push(stage.name.clone());
+            names.push(name.to_owned());
             stages.push(at);
         }
         let checked = check(&written, schema, now, &names)?;

@@ -161,7 +161,8 @@ impl Job<'_> {
                 if let Some(own @ [_, ..]) =
                     rest.split_off(..rest.partition_point(|row| *row < first + rows.len()))
                 {
-                    counts.push(self.tally_block(facet, block, own)?);
+                    let (first, shelf, rows) = block;
+                    counts.push(self.tally_block(facet, first, shelf, rows, own)?);
                 }
             }
             all.push(counts);
@@ -172,10 +173,12 @@ impl Job<'_> {
     fn tally_block(
         &self,
         facet: &CheckedFacet,
-        block: (u32, &Shelf, &Rows),
+        first: u32,
+        shelf: &Shelf,
+        rows: &Rows,
         asked: &[u32],
     ) -> Result<Counts> {
-        let (PartSearch { live, resources, cancel, .. }, (first, shelf, rows)) = (self.part, block);
+        let PartSearch { live, resources, cancel, .. } = self.part;
         let labels_of = |some: &mut dyn Iterator<Item = u32>| {
             let column =
                 KeyColumn::new(&live.info.spec.schema, &facet.asked.by, &facet.asked.bounds)?;

@@ -169,18 +169,7 @@ impl Rounds {
         }
         let is_handed =
             stage.inputs.is_empty() || stage.inputs.iter().any(|at| find(*at).is_some());
-        let scored = match stage.action {
-            Action::Formula(_) if !is_handed => None,
-            Action::Fuse(method) => self.fused(stage, method).into_iter().find(|row| row.id == *id),
-            Action::Rerank(_) => self.reranked(stage).into_iter().find(|row| row.id == *id),
-            Action::Diverse(_) => state.weighed.as_ref().map(|(row, _)| row.clone()),
-            Action::Dense { .. }
-            | Action::Sparse(..)
-            | Action::Multi(..)
-            | Action::Text(..)
-            | Action::Order(_)
-            | Action::Formula(_) => state.judged.rows.first().cloned(),
-        };
+        let scored = self.scored(at, id, is_handed);
         let is_cut = |row: &Row| {
             self.is_full(at) && state.rows.last().is_some_and(|last| stage.order(last, row).is_lt())
         };
@@ -220,5 +209,22 @@ impl Rounds {
             _ => "it was written during the search",
         };
         Verdict { score: scored.as_ref().map(Row::score), rank: Err(reason.to_owned()), terms }
+    }
+
+    /// A row with the score that a stage would give it.
+    fn scored(&self, at: usize, id: &RowName, is_handed: bool) -> Option<Row> {
+        let (stage, state) = (&self.forest.stages[at], &self.states[at]);
+        match stage.action {
+            Action::Formula(_) if !is_handed => None,
+            Action::Fuse(method) => self.fused(stage, method).into_iter().find(|row| row.id == *id),
+            Action::Rerank(_) => self.reranked(stage).into_iter().find(|row| row.id == *id),
+            Action::Diverse(_) => state.weighed.as_ref().map(|(row, _)| row.clone()),
+            Action::Dense { .. }
+            | Action::Sparse(..)
+            | Action::Multi(..)
+            | Action::Text(..)
+            | Action::Order(_)
+            | Action::Formula(_) => state.judged.rows.first().cloned(),
+        }
     }
 }

@@ -9,12 +9,13 @@ use rand::prelude::*;
 use vicinal_engine::{SparseVector, multi, sparse};
 use vicinal_types::{
     ArrayItem, Clock as _, CollectionSpec, Column, ColumnId, ElementType, IdType, Ids, IndexKind,
-    IndexSpec, Metric, RowBatch, ScalarType, Schema, Synonym, WordLists, SystemClock, TextIndex, Ttl, VectorInput,
-    VectorType,
+    IndexSpec, Metric, RowBatch, ScalarType, Schema, Synonym, SystemClock, TextIndex, Ttl,
+    VectorInput, VectorType, WordLists,
 };
 
 /// A typed word, and the one that it finds too.
-pub(super) const SYNONYMS: [(&str, &str); 3] = [("w11", "w23"), ("w23", "w11"), ("w13", "words300")];
+pub(super) const SYNONYMS: [(&str, &str); 3] =
+    [("w11", "w23"), ("w23", "w11"), ("w13", "words300")];
 
 pub(super) type Docs = BTreeMap<i64, Doc>;
 
@@ -41,7 +42,11 @@ fn token_type() -> VectorType {
 pub(super) fn index() -> TextIndex {
     let mut index = TextIndex::new(ColumnId(8), "text", &["titles", "body"]);
     index.columns[0].weight = 2;
-    index
+    let synonym =
+        |(word, also): (&str, &str)| Synonym { words: vec![word.into()], also: vec![also.into()] };
+    let lists =
+        Arc::new(WordLists { synonyms: SYNONYMS.map(synonym).into(), ..WordLists::default() });
+    TextIndex { lists, ..index }
 }
 
 pub(super) fn spec(name: &str, shards: u32, has_ttl: bool) -> CollectionSpec {
@@ -59,9 +64,7 @@ pub(super) fn spec(name: &str, shards: u32, has_ttl: bool) -> CollectionSpec {
         Column::sparse(ColumnId(7), "sparse", ElementType::F32, true),
         Column::multi(TOKENS, "tokens", token_type(), true),
     ];
-    let synonym = |(word, also): (&str, &str)| Synonym { words: vec![word.into()], also: vec![also.into()] };
-    let lists = Arc::new(WordLists { synonyms: SYNONYMS.map(synonym).into(), ..WordLists::default() });
-    let schema = Schema::with_texts(IdType::Int64, columns, vec![TextIndex { lists, ..index() }]).expect("a schema");
+    let schema = Schema::with_texts(IdType::Int64, columns, vec![index()]).expect("a schema");
     let indexes =
         [("v".into(), IndexSpec { kind: IndexKind::Flat, ..IndexSpec::default() })].into();
     CollectionSpec {

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::f64::consts::PI;
 
-use vicinal_engine::{CollectionHandle, FuseMethod, RowFilter, Search, Stage, StageKind, TreeSearch};
+use vicinal_engine::{
+    CollectionHandle, FuseMethod, RowFilter, Search, Stage, StageKind, TreeSearch,
+};
 use vicinal_types::{VectorInput, limits};
 
 use super::corpus::{Doc, Docs};
@@ -48,7 +50,8 @@ impl Oracle<'_> {
         let mut factor = (common.group_by.is_some() && trees[0].depth == 0).then_some(1);
         loop {
             let mut tree = Tree::new(&trees[0]);
-            let groups = self.grouped(self.ranked(&trees[0], &filters, (depth, factor), &mut tree), common);
+            let groups =
+                self.grouped(self.ranked(&trees[0], &filters, depth, factor, &mut tree), common);
             if groups.len() == common.k || !tree.may_grow {
                 return groups.concat();
             }
@@ -70,23 +73,26 @@ impl Oracle<'_> {
         groups.into_iter().skip(common.offset).take(common.k).collect()
     }
 
-    /// All rows of a stage, best first. `depths` are the default one, and its factor if it may grow.
+    /// All rows of a stage, best first. The `default` depth has a factor if it may grow.
     pub(super) fn ranked(
         &self,
         stage: &Stage,
         above: &[Option<&RowFilter>],
-        depths: (usize, Option<usize>),
+        default: usize,
+        factor: Option<usize>,
         tree: &mut Tree,
     ) -> Scores {
         let scope =
             if let StageKind::Text { scope, .. } = &stage.kind { scope.as_ref() } else { None };
         let filters = [above, &[stage.filter.as_ref(), scope]].concat();
-        let factor = depths.1.filter(|_| !matches!(stage.kind, StageKind::Diverse(..)));
-        let grown = limits::K_MAX.min(depths.0 * factor.unwrap_or(1));
+        let factor = factor.filter(|_| !matches!(stage.kind, StageKind::Diverse(..)));
+        let grown = limits::K_MAX.min(default * factor.unwrap_or(1));
         let inputs = Vec::from_iter(stage.inputs.iter().map(|input| {
-            let mut rows = self.ranked(input, &filters, (depths.0, factor), tree);
+            let mut rows = self.ranked(input, &filters, default, factor, tree);
             let depth = if input.depth > 0 { input.depth } else { grown };
-            tree.may_grow |= factor.is_some() && input.depth == 0 && (depth..limits::K_MAX).contains(&rows.len());
+            tree.may_grow |= factor.is_some()
+                && input.depth == 0
+                && (depth..limits::K_MAX).contains(&rows.len());
             let rest = rows.split_off(depth.min(rows.len()));
             if input.name == NAMED {
                 tree.named = tree.numbers(input, &rows);
@@ -95,8 +101,12 @@ impl Oracle<'_> {
         }));
         let handed: BTreeSet<_> = inputs.iter().flat_map(|of| &of.1).map(|(id, _)| *id).collect();
         let inputs = Vec::from_iter(inputs.into_iter().map(|(input, mut rows, rest)| {
-            if matches!(stage.kind, StageKind::Fuse(_)) && let Some(tied) = tied_score(input, &rows) {
-                rows.extend(rest.into_iter().filter(|(id, score)| *score == tied && handed.contains(id)));
+            if matches!(stage.kind, StageKind::Fuse(_))
+                && let Some(tied) = tied_score(input, &rows)
+            {
+                rows.extend(
+                    rest.into_iter().filter(|(id, score)| *score == tied && handed.contains(id)),
+                );
                 if input.name == NAMED {
                     tree.named = tree.numbers(input, &rows);
                 }
@@ -110,7 +120,11 @@ impl Oracle<'_> {
                 && stage.radius.is_none_or(|radius| merit(stage, *score) > merit(stage, radius))
                 && filters.iter().all(|filter| passes(*filter, &self.docs[id]))
         });
-        all.sort_by(|a, b| exact(tree, stage, *b).total_cmp(&exact(tree, stage, *a)).then(a.0.cmp(&b.0)));
+        all.sort_by(|a, b| {
+            exact(tree, stage, b.0, b.1)
+                .total_cmp(&exact(tree, stage, a.0, a.1))
+                .then(a.0.cmp(&b.0))
+        });
         all
     }
 
@@ -137,10 +151,12 @@ impl Oracle<'_> {
                 self.checked(&stage.kind, &self.bm25(&words, *words_min, scope.as_ref()))
             }
             StageKind::Fuse(method) => fused(*method, inputs, tree),
-            StageKind::Formula(formula) => tree.computed(stage, formula, &tree.numbers(inputs[0].0, &inputs[0].1), self.docs),
+            StageKind::Formula(formula) => {
+                tree.computed(stage, formula, &tree.numbers(inputs[0].0, &inputs[0].1), self.docs)
+            }
             StageKind::Diverse(_, diversity) => {
                 let (input, rows) = &inputs[0];
-                let merits = rows.iter().map(|row| (row.0, exact(tree, input, *row)));
+                let merits = rows.iter().map(|row| (row.0, exact(tree, input, row.0, row.1)));
                 diverse(*diversity, &Vec::from_iter(merits), self.docs)
             }
             StageKind::Recommend(asked) => {
@@ -163,7 +179,8 @@ impl Oracle<'_> {
         let docs = Vec::from_iter(self.docs.iter().filter(|(_, doc)| is_counted(doc)));
         let (count, mut scores) = (docs.len() as f64, BTreeMap::new());
         let mean = docs.iter().map(|(_, doc)| length(doc)).sum::<f64>() / count;
-        let with = |word: &Meaning| Vec::from_iter(docs.iter().filter(|(_, doc)| word.count(doc) > 0));
+        let with =
+            |word: &Meaning| Vec::from_iter(docs.iter().filter(|(_, doc)| word.count(doc) > 0));
         let weighed = words.iter().flat_map(|word| match &word.strict {
             Some((strict, quarters)) if !with(strict).is_empty() => {
                 vec![(word, 1.0 - f64::from(*quarters) / 4.0), (strict, f64::from(*quarters) / 4.0)]
@@ -218,7 +235,7 @@ fn merit(stage: &Stage, score: f32) -> f64 {
 }
 
 /// A formula's result has 64 bits, and is minus infinity for null.
-fn exact(tree: &Tree, stage: &Stage, (id, score): (i64, f32)) -> f64 {
+fn exact(tree: &Tree, stage: &Stage, id: i64, score: f32) -> f64 {
     tree.result(stage, id).unwrap_or_else(|| merit(stage, score))
 }
 
@@ -233,7 +250,9 @@ fn fused(method: FuseMethod, inputs: &[(&Stage, Scores)], tree: &Tree) -> Scores
     let mut sums = BTreeMap::new();
     for (stage, rows) in inputs {
         rows.iter().for_each(|row| _ = sums.entry(row.0).or_insert(0.0));
-        let all = Vec::from_iter(rows.iter().map(|row| exact(tree, stage, *row)).filter(|of| of.is_finite()));
+        let all = Vec::from_iter(
+            rows.iter().map(|row| exact(tree, stage, row.0, row.1)).filter(|of| of.is_finite()),
+        );
         let count = all.len() as f64;
         let mean = all.iter().sum::<f64>() / count;
         let deviation =
@@ -241,7 +260,9 @@ fn fused(method: FuseMethod, inputs: &[(&Stage, Scores)], tree: &Tree) -> Scores
         for (at, own) in all.iter().enumerate() {
             let (most, least) = (all[0], all[all.len() - 1]);
             let value = match (method, &stage.kind) {
-                (FuseMethod::Rrf(k), _) => 1.0 / (f64::from(k) + (all.partition_point(|other| other > own) + 1) as f64),
+                (FuseMethod::Rrf(k), _) => {
+                    1.0 / (f64::from(k) + (all.partition_point(|other| other > own) + 1) as f64)
+                }
                 (FuseMethod::MinMax, _) if most > least => (own - least) / (most - least),
                 (FuseMethod::MinMax, _) => 1.0,
                 (FuseMethod::Dbsf, _) if most > least => 0.5 + (own - mean) / (6.0 * deviation),

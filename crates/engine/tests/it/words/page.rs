@@ -32,7 +32,11 @@ fn some_page(random: &mut SmallRng) -> TreeSearch {
     let mut leaves = Vec::from_iter((0..random.random_range(1..4)).map(|_| stage(random, 1)));
     leaves.iter_mut().for_each(|leaf| (leaf.depth, leaf.radius) = (leaf.depth + 1, None));
     let is_text = matches!(leaves[..], [Stage { kind: StageKind::Text { .. }, .. }]);
-    let top = if is_text { leaves.remove(0) } else { Stage::new(StageKind::Fuse(FuseMethod::MinMax), leaves) };
+    let top = if is_text {
+        leaves.remove(0)
+    } else {
+        Stage::new(StageKind::Fuse(FuseMethod::MinMax), leaves)
+    };
     let mut asked = TreeSearch { trees: vec![top], ..some_search(random) };
     for (column, bounds) in [("tenant", &[][..]), ("group", &BOUNDS)] {
         let (by, bounds) = (GroupColumn::new(column), bounds.iter().copied().map(Int).collect());
@@ -49,8 +53,10 @@ fn matches(oracle: &Oracle<'_>, asked: &TreeSearch, but: Option<usize>) -> BTree
         let is_text = matches!(leaf.kind, StageKind::Text { .. });
         let mut filters = vec![oracle.collection.row_rule(), asked.common.filter.as_ref()];
         let facets = asked.page.facets.iter().enumerate();
-        filters.extend(facets.filter(|(at, _)| !is_text || but != Some(*at)).map(|(_, of)| of.filter.as_ref()));
-        let rows = oracle.ranked(leaf, &filters, (0, None), &mut Tree::new(leaf)).into_iter();
+        filters.extend(
+            facets.filter(|(at, _)| !is_text || but != Some(*at)).map(|(_, of)| of.filter.as_ref()),
+        );
+        let rows = oracle.ranked(leaf, &filters, 0, None, &mut Tree::new(leaf)).into_iter();
         all.extend(rows.take(if is_text { usize::MAX } else { leaf.depth }).map(|(id, _)| id));
     }
     all
@@ -58,23 +64,34 @@ fn matches(oracle: &Oracle<'_>, asked: &TreeSearch, but: Option<usize>) -> BTree
 
 fn counts(oracle: &Oracle<'_>, asked: &TreeSearch) -> [Vec<(FacetValue, u64)>; 2] {
     let (mut tenants, mut ranges) = (BTreeMap::new(), [0; 3]);
-    matches(oracle, asked, Some(0)).iter().for_each(|id| *tenants.entry(oracle.docs[id].tenant).or_insert(0) += 1);
+    matches(oracle, asked, Some(0))
+        .iter()
+        .for_each(|id| *tenants.entry(oracle.docs[id].tenant).or_insert(0) += 1);
     for group in matches(oracle, asked, Some(1)).iter().filter_map(|id| oracle.docs[id].group) {
         ranges[BOUNDS.partition_point(|bound| *bound <= group)] += 1;
     }
-    let mut tenants = Vec::from_iter(tenants.into_iter().map(|(of, count)| (FacetValue::Value(Int(of)), count)));
+    let mut tenants =
+        Vec::from_iter(tenants.into_iter().map(|(of, count)| (FacetValue::Value(Int(of)), count)));
     tenants.sort_by_key(|(_, count)| Reverse(*count));
     tenants.truncate(7);
     let ends = [None, Some(Int(BOUNDS[0])), Some(Int(BOUNDS[1])), None];
-    [tenants, ends.windows(2).map(|of| FacetValue::Range([of[0].clone(), of[1].clone()])).zip(ranges).collect()]
+    [
+        tenants,
+        ends.windows(2)
+            .map(|of| FacetValue::Range([of[0].clone(), of[1].clone()]))
+            .zip(ranges)
+            .collect(),
+    ]
 }
 
 fn check(rig: &mut Rig) {
     let (mut asked, rule) = (some_page(&mut rig.random), some_filter(&mut rig.random, 0.25));
     let order = ORDERS.get(rig.random.random_range(0..5));
-    asked.page.order = order.iter().flat_map(|(keys, _)| keys.iter().map(|key| filter(key))).collect();
+    asked.page.order =
+        order.iter().flat_map(|(keys, _)| keys.iter().map(|key| filter(key))).collect();
     let ruled = |rule: &RowFilter, name| under(rig.named(name), rule.expression.text());
-    let all = NAMES.map(|name| rule.as_ref().map_or_else(|| rig.named(name), |rule| ruled(rule, name)));
+    let all =
+        NAMES.map(|name| rule.as_ref().map_or_else(|| rig.named(name), |rule| ruled(rule, name)));
     let oracle = Oracle { docs: &rig.docs, collection: &all[0] };
     let (matches, counts) = (matches(&oracle, &asked, None), counts(&oracle, &asked));
     assert!(matches.iter().all(|id| passes(rule.as_ref(), &rig.docs[id])));
@@ -86,16 +103,27 @@ fn check(rig: &mut Rig) {
         // Only missing groups make an order go deeper, so a group may lack later rows.
         let mut found = first.iter().map(|hit| hit.0).peekable();
         for group in expected {
-            let own = std::iter::from_fn(|| found.next_if(|id| group.iter().any(|row| row.0 == *id)));
+            let own =
+                std::iter::from_fn(|| found.next_if(|id| group.iter().any(|row| row.0 == *id)));
             let own = Vec::from_iter(own);
-            assert!(!own.is_empty() && own.iter().zip(&group).all(|(id, row)| *id == row.0), "{asked:?}");
+            assert!(
+                !own.is_empty() && own.iter().zip(&group).all(|(id, row)| *id == row.0),
+                "{asked:?}"
+            );
         }
         assert_eq!(found.next(), None, "{asked:?}");
     }
-    for answer in all.iter().flat_map(|of| [search(of, &asked).expect("an answer"), by_parts(of, &asked, || ())]) {
+    for answer in all
+        .iter()
+        .flat_map(|of| [search(of, &asked).expect("an answer"), by_parts(of, &asked, || ())])
+    {
         let found = answer.matches[0].as_ref().expect("counts");
         assert_eq!(found.total, matches.len() as u64, "{asked:?} under {rule:?}");
-        assert_eq!([&found.facets[0].values, &found.facets[1].values], counts.each_ref(), "{asked:?}");
+        assert_eq!(
+            [&found.facets[0].values, &found.facets[1].values],
+            counts.each_ref(),
+            "{asked:?}"
+        );
         assert_eq!(hits(&answer), first, "{asked:?}");
     }
 }

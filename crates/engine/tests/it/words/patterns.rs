@@ -64,7 +64,8 @@ pub(super) fn meanings(text: &str, reading: Reading) -> Vec<Meaning> {
         let typed = (word.clone(), is_prefix, has_typo);
         let alone = all.iter().map(|other| *other == word).collect();
         let strict = Meaning { typed: typed.clone(), is_meant: alone, strict: None };
-        let strict = (is_prefix || has_typo || synonym.is_some()).then(|| (Box::new(strict), if synonym.is_some() { 1 } else { 3 }));
+        let strict = (is_prefix || has_typo || synonym.is_some())
+            .then(|| (Box::new(strict), if synonym.is_some() { 1 } else { 3 }));
         Meaning { is_meant: all.iter().map(is_meant).collect(), typed, strict }
     };
     text.split(", ").enumerate().map(meaning).collect()
@@ -92,7 +93,10 @@ fn an_explanation_under_a_rule_is_that_of_the_callers_own_rows() {
         Vec::from_iter(plan.words.into_iter().map(|of| (of.word, of.rows, of.summand)))
     };
     let (own, all) = (words(&rig.named("own")), words(&rig.named("one")));
-    assert_eq!(Vec::from_iter(own.iter().map(|of| &of.0)), ["w1", "w1*", "w25", "w25*", "words700", "words700~1"]);
+    assert_eq!(
+        Vec::from_iter(own.iter().map(|of| &of.0)),
+        ["w1", "w1*", "w25", "w25*", "words700", "words700~1"]
+    );
     assert!(own.iter().zip(&all).all(|(own, all)| own.1 < all.1), "{own:?} {all:?}");
     for name in NAMES {
         assert_eq!(words(&under(rig.named(name), "tenant = 3")), own);
@@ -122,10 +126,10 @@ fn pages_and_highlights_have_all_words_of_a_prefix() {
     assert_eq!(walked, all);
 
     let answer = search(&far, &TreeSearch { highlight: true, ..best(top, 1) }).unwrap();
-    let words = rig.docs[&all[0].0].texts().flat_map(|(text, _)| text);
+    let words = rig.docs[&all[0].0].texts().flat_map(|(text, _)| text.windows(2));
     assert_eq!(
         answer.highlights[0].iter().map(|of| of.bytes.len()).sum::<usize>(),
-        words.filter(|word| **word == 0 || is_of("W2", word)).count()
+        2 * words.filter(|two| two[0] == 0 && is_of("W2", &two[1])).count()
     );
 }
 
@@ -142,7 +146,7 @@ fn while_older_nodes_may_run_a_star_is_a_stray_sign_and_typos_are_refused() {
         let answer = search(&engine.collection("", "texts").unwrap(), &asked)?;
         Ok(Vec::from_iter(answer.plans[0].words.iter().map(|of| of.word.clone())).join(" "))
     };
-    assert_eq!(words(SYNTAX).unwrap(), "a* b c*");
+    assert_eq!(words(SYNTAX).unwrap(), "a a* b c c*");
     engine.hold_level(13).unwrap();
     assert_eq!(words(SYNTAX).unwrap(), "a b c");
     let error: Error = words(ALL).unwrap_err();

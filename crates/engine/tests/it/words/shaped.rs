@@ -76,11 +76,20 @@ impl Tree {
 
     /// The rows whose score is not null.
     pub(super) fn numbers(&self, stage: &Stage, rows: &Scores) -> Scores {
-        rows.iter().copied().filter(|row| self.result(stage, row.0).is_none_or(f64::is_finite)).collect()
+        rows.iter()
+            .copied()
+            .filter(|row| self.result(stage, row.0).is_none_or(f64::is_finite))
+            .collect()
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "scores are f32")]
-    pub(super) fn computed(&mut self, stage: &Stage, formula: &RowFilter, first: &Scores, docs: &Docs) -> Scores {
+    pub(super) fn computed(
+        &mut self,
+        stage: &Stage,
+        formula: &RowFilter,
+        first: &Scores,
+        docs: &Docs,
+    ) -> Scores {
         let known = FORMULAS.iter().find(|(text, _)| *text == formula.expression.text());
         let [first, named] = [first, &self.named].map(|rows| {
             BTreeMap::from_iter(rows.iter().map(|(id, score)| (*id, f64::from(*score))))
@@ -88,7 +97,8 @@ impl Tree {
         let score = |(&id, doc)| {
             let values =
                 Values { id, doc, score: first.get(&id).copied(), named: named.get(&id).copied() };
-            let result = known.expect("a known formula").1(&values).unwrap_or(f64::NEG_INFINITY) + 0.0;
+            let result =
+                known.expect("a known formula").1(&values).unwrap_or(f64::NEG_INFINITY) + 0.0;
             self.results.insert((std::ptr::from_ref(stage).addr(), id), result);
             (id, (result as f32).max(f32::MIN) + 0.0)
         };
@@ -109,7 +119,8 @@ pub(super) fn diverse(diversity: f32, merits: &[(i64, f64)], docs: &Docs) -> Sco
         let relevance = if most > least { (merit - least) / (most - least) } else { 1.0 };
         (*id, unit(*id), if merit.is_finite() { relevance } else { 0.0 }, -1_f32)
     }));
-    let (diversity, mut picks, mut next) = (f64::from(diversity), Vec::new(), merits.first().map(|_| (0, 1.0)));
+    let (diversity, mut picks, mut next) =
+        (f64::from(diversity), Vec::new(), merits.first().map(|_| (0, 1.0)));
     while let Some((at, score)) = next {
         let (id, picked, ..) = rest.remove(at);
         picks.push((id, score));

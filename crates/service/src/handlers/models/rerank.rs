@@ -3,8 +3,11 @@
 use super::{Asking, is_blank, object_of, sort_columns, text_of, waited};
 use crate::convert::{self, Found, Inquiry};
 use crate::handlers::Service;
+use std::sync::Arc;
+use std::time::Duration;
 use vicinal_api::v1;
 use vicinal_api::v1::query::Kind;
+use vicinal_models::Model;
 use vicinal_types::{Error, ErrorKind, Result, limits};
 
 /// What a model gets for a row whose texts are blank. Providers refuse an empty one.
@@ -47,20 +50,8 @@ impl Service {
         let reranks = inquiry.batch.queries.iter_mut().filter_map(reranker);
         for ((rerank, model), mut hits) in reranks.zip(models).zip(first.results) {
             sort_columns(&mut hits.columns, &rerank.columns);
-            let texts =
-                Vec::from_iter((0..hits.scores.len()).map(|row| text_of(&hits.columns, row)));
-            let texts = Vec::from_iter(texts.iter().map(|text| text.as_deref().unwrap_or(NO_TEXT)));
-            // A partial answer needs time for the second search.
-            let time = cancel.cancel().time_left() / if is_partial { 2 } else { 1 };
-            let late = |_| Err(Error::unavailable("its model did not answer in time"));
-            let scores = async {
-                let scores = model.scores(&rerank.question, &texts, time);
-                if is_partial {
-                    tokio::time::timeout(time, scores).await.unwrap_or_else(late)
-                } else {
-                    scores.await
-                }
-            };
+            let scores =
+                scores_of(model, &rerank.question, &hits, cancel.cancel().time_left(), is_partial);
             let scores = match waited(call, cancel, scores).await {
                 Err(error)
                     if is_partial
@@ -88,6 +79,23 @@ impl Service {
         found.batch.missing_rows.extend(missing);
         Ok(found)
     }
+}
+
+async fn scores_of(
+    model: &Arc<Model>,
+    question: &str,
+    hits: &v1::Hits,
+    time: Duration,
+    is_partial: bool,
+) -> Result<Vec<f32>> {
+    let texts = Vec::from_iter((0..hits.scores.len()).map(|row| text_of(&hits.columns, row)));
+    let texts = Vec::from_iter(texts.iter().map(|text| text.as_deref().unwrap_or(NO_TEXT)));
+    if !is_partial {
+        return model.scores(question, &texts, time).await;
+    }
+    // A partial answer needs time for the second search.
+    let scores = tokio::time::timeout(time / 2, model.scores(question, &texts, time / 2)).await;
+    scores.unwrap_or_else(|_| Err(Error::unavailable("its model did not answer in time")))
 }
 
 /// The first reranker of a tree. The engine refuses a second one.

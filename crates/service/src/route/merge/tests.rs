@@ -197,7 +197,7 @@ fn a_search_of_named_groups_finds_only_those() {
     for (group_by, keys, reason) in [
         ("", vec![text("word")], "group_by is not"),
         ("word", vec![text("a"); 4], "names 4 groups"),
-        ("word", vec![float], "is no key"),
+        ("word", vec![float], "not comparable"),
         ("sold", vec![text("a")], "sold"),
     ] {
         let error = search(group_by, &keys).expect_err("a refusal");

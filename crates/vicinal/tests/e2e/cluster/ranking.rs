@@ -111,7 +111,11 @@ impl Caller<'_> {
 
     fn search(&self, name: &str, flags: &str) -> String {
         let hits = self.run(&format!("search -c {name} {flags} -k 6 --json --columns org,m"));
-        assert_eq!(hits.lines().filter(|line| line.contains("\"score\"")).count(), 6, "{flags}: {hits}");
+        assert_eq!(
+            hits.lines().filter(|line| line.contains("\"score\"")).count(),
+            6,
+            "{flags}: {hits}"
+        );
         hits
     }
 }

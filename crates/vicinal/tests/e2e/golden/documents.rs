@@ -29,7 +29,9 @@ texts:
 const QUERIES: [&str; 5] = ["securite", "mt1023", "c++", "la tv etc", "heading:nyc OR nyc"];
 
 fn setup(directory: &Path) -> Setup {
-    Setup::new(directory).with("MODELS__MINI__URL", Mock::start().url()).with("MODELS__MINI__MODEL", "Mini")
+    Setup::new(directory)
+        .with("MODELS__MINI__URL", Mock::start().url())
+        .with("MODELS__MINI__MODEL", "Mini")
 }
 
 fn answers(server: &Server) -> String {
@@ -57,7 +59,9 @@ async fn one_of_everything_with_documents_survives_a_kill() {
     write_file(&declaration, DECLARATION);
     server.run(&["apply", "-f", &declaration.display().to_string()]);
     write_file(&folder.join("a.md"), "# La sécurité\n\nLe MT-1023, etc.\n\n# C\n\nPas de C#.");
-    for (text, flags) in [("La vieille télé", &["--wait-indexed"][..]), ("# New York\n\nLa télé en C++", &[])] {
+    for (text, flags) in
+        [("La vieille télé", &["--wait-indexed"][..]), ("# New York\n\nLa télé en C++", &[])]
+    {
         write_file(&folder.join("b.md"), text);
         server.run(&[&["import", "-c", "notes", &folder.display().to_string()], flags].concat());
     }

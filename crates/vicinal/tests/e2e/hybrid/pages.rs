@@ -9,15 +9,17 @@ fn a_page_has_a_total_facets_an_order_and_snippets() {
     desk.finds("--text dog --order-by -id", &[2, 1]);
     desk.shows("search -c c --text dog --total -k 1", "2 matches");
     desk.shows("search -c c --text dog~cats --facet tags --facet id:2", "cats");
-    desk.shows("search -c c --text sleep --snippets 12", "«sleeps»");
+    desk.shows("search -c c --text sleep --snippets 12 --columns v", "«sleeps»");
     desk.refuses("search -c c --text dog --facet bodi", "body");
     desk.refuses("search -c c --text dog --rerank marco", "marco");
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "a user deletes a file")]
 fn a_second_import_of_a_folder_writes_only_what_has_changed() {
     let desk = Desk::new();
-    desk.put("notes/a.md", "# Dogs\n\nThey bark.\n\n# Cats\n\nThey purr.").put("notes/old/b.txt", "Fish swim.");
+    desk.put("notes/a.md", "# Dogs\n\nThey bark.\n\n# Cats\n\nThey purr.")
+        .put("notes/old/b.txt", "Fish swim.");
     let import = |kinds: [&str; 2]| {
         let counts = desk.json("import -c notes notes").remove(0);
         kinds.map(|kind| counts[kind].clone())
@@ -28,8 +30,12 @@ fn a_second_import_of_a_folder_writes_only_what_has_changed() {
     std::fs::remove_file(desk.folder.path().join("notes/old/b.txt")).expect("a file");
     assert_eq!(import(["changed", "deleted"]), [1, 1]);
     let rows = desk.json("search -c notes --text they~fish --columns path,heading,text");
-    assert_eq!(Vec::from_iter(rows.iter().map(|row| json!([row["path"], row["heading"], row["text"]]))), [json!(["notes/a.md", "Dogs", "They howl."])]);
-    desk.put("notes/c.txt", "\0\0\0").refuses("import -c notes notes --documents --id x", "--documents");
+    assert_eq!(
+        Vec::from_iter(rows.iter().map(|row| json!([row["path"], row["heading"], row["text"]]))),
+        [json!(["notes/a.md", "Dogs", "They howl."])]
+    );
+    desk.put("notes/c.txt", "\0\0\0")
+        .refuses("import -c notes notes --documents --id x", "--documents");
 }
 
 #[test]
@@ -41,7 +47,14 @@ fn eval_judges_each_way_by_the_labels() {
     assert_eq!([&of("words")["mrr"], &of("vectors")["mrr"], &of("rrf")["mrr"]], [1.0, 0.5, 1.0]);
     assert_eq!(of("vectors")["lost_most"][0]["line"], 1);
     desk.put("t.yaml", "text: $text\n").shows("eval -c c q.jsonl --tree t.yaml", "1.000");
-    desk.put("d.yaml", &format!("{}{}", super::DECLARATION.replace("collection: c", "collection: d"), super::TEXTS));
+    desk.put(
+        "d.yaml",
+        &format!(
+            "{}{}",
+            super::DECLARATION.replace("collection: c", "collection: d"),
+            super::TEXTS
+        ),
+    );
     desk.run("apply -f d.yaml");
     assert_eq!(desk.json("eval -c c q.jsonl --tree t.yaml --against d")[1]["difference"], -1.0);
     desk.put("q.jsonl", "{\"text\":\"dog\"}\n").refuses("eval -c c q.jsonl", "relevant");
