@@ -29,8 +29,6 @@ import type { CallOptions, Optional } from "./settings.js";
 import { listTenants, type Tenant } from "./tenants.js";
 import {
   type Column,
-  needsTypes,
-  packedRow,
   checkId,
   type Filtered,
   type Id,

@@ -29,7 +29,8 @@ export function wireDeclaration(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(wireDeclaration);
   if (typeof value !== "object" || value === null) return value;
   const entries = Object.entries(value).map(([key, inner]) => {
-    const isData = key === "default" || key === "synonyms" || (key === "columns" && !Array.isArray(inner));
+    const isData =
+      key === "default" || key === "synonyms" || (key === "columns" && !Array.isArray(inner));
     return [snakeCase(key), isData ? inner : wireDeclaration(inner)];
   });
   return Object.fromEntries(entries);
@@ -115,7 +116,19 @@ function synonymMessages(entry: unknown) {
 
 /** A text index in the form of a description, with the server's defaults. */
 export function textMessage(name: string, index: TextIndex) {
-  checkKeys(index, ["name", "columns", "language", "split", "accents", "positions", "k1", "b", "symbols", "stopWords", "synonyms"]);
+  checkKeys(index, [
+    "name",
+    "columns",
+    "language",
+    "split",
+    "accents",
+    "positions",
+    "k1",
+    "b",
+    "symbols",
+    "stopWords",
+    "synonyms",
+  ]);
   const given: unknown = index.columns;
   if (typeof given !== "object" || given === null) {
     throw invalid("give the `columns` of a text index as a list, or with their weights");
@@ -132,6 +145,8 @@ export function textMessage(name: string, index: TextIndex) {
     b: index.b ?? 0.75,
     ...(index.symbols != null && { symbols: index.symbols }),
     ...(index.stopWords != null && { stopWords: stopWordsMessage(index.stopWords) }),
-    ...(index.synonyms != null && { synonyms: { entries: index.synonyms.flatMap(synonymMessages) } }),
+    ...(index.synonyms != null && {
+      synonyms: { entries: index.synonyms.flatMap(synonymMessages) },
+    }),
   };
 }

@@ -223,7 +223,10 @@ class Batches {
     const row = given as Record<string, unknown>;
     const hasText = () => Object.keys(row).some((it) => it !== "id" && typeof row[it] === "string");
     if (this.#models === undefined && hasText()) this.#models = await this.#plan.models();
-    return this.#models?.some(({ column, from }) => from.some((it) => row[it]) && row[column] == null) ?? false;
+    return (
+      this.#models?.some(({ column, from }) => from.some((it) => row[it]) && row[column] == null) ??
+      false
+    );
   }
 
   #nameOf(id: Id, row: unknown): string {

@@ -78,7 +78,9 @@ export type Stage = (
       Optional<{ method: LikeMethod; column: string }>)
   | ({ fuse: Fusion; inputs: readonly Stage[] } & Optional<{ rrfK: number }>)
   | { formula: string; inputs: readonly Stage[] }
-  | ({ rerank: string; model: string; inputs: readonly [Stage] } & Optional<{ columns: readonly string[] }>)
+  | ({ rerank: string; model: string; inputs: readonly [Stage] } & Optional<{
+      columns: readonly string[];
+    }>)
   | {
       diverse: true | number | Optional<{ column: string; diversity: number }>;
       inputs: readonly [Stage];
@@ -277,11 +279,17 @@ export function readHits<R, Names>(answer: WireHits, options: SearchOptions): Hi
     const row = readRow(wire.row);
     const hit = { ...wire, id: readValue(wire.id, types.id), row } as unknown as Hit;
     if (options.groupBy) hit.group = readValue(wire.group ?? null, types[options.groupBy]);
-    if (options.highlight || options.snippets) hit.highlights = (wire.highlights ?? []).map((it) => placed(it, row));
+    if (options.highlight || options.snippets)
+      hit.highlights = (wire.highlights ?? []).map((it) => placed(it, row));
     return hit as unknown as Hit<R, Names>;
   });
   const report = answer.report as Hits["report"];
-  const found: Hits<R, Names> = { hits, nearer: answer.nearer, report, missingRows: answer.missing_rows ?? [] };
+  const found: Hits<R, Names> = {
+    hits,
+    nearer: answer.nearer,
+    report,
+    missingRows: answer.missing_rows ?? [],
+  };
   if (answer.total != null) {
     found.total = Number(answer.total);
     found.totalIsBounded = answer.total_is_bounded ?? false;
@@ -291,7 +299,10 @@ export function readHits<R, Names>(answer: WireHits, options: SearchOptions): Hi
   return found;
 }
 
-function readFacet(facet: NonNullable<WireHits["facets"]>[number], type: string | undefined): FacetCounts {
+function readFacet(
+  facet: NonNullable<WireHits["facets"]>[number],
+  type: string | undefined,
+): FacetCounts {
   const read = (wire: unknown) => readValue(wire ?? null, type?.replace(/^array<(.*)>$/, "$1"));
   const values = facet.values.map(({ value, range, count }) => ({
     value: read(value),

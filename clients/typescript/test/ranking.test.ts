@@ -33,28 +33,70 @@ test("ranking", async (t) => {
     assert.equal((await docs.explain({ query: { about: "b" } })).models[0]?.model, "mini");
   });
 
-  await t.test("a page has totals, facets, orders and snippets, and a document is replaced", async () => {
-    const shop = await db.create("shop", {
-      vectors: [{ name: "vector", metric: "cosine", embed: { model: "mini", from: ["brand", "body"] } }],
-      columns: [...BODY, { name: "brand", type: "string" }, { name: "day", type: "timestamp" }],
-    });
-    await shop.addTextIndex("text", { columns: ["body"], stopWords: "english", synonyms: [{ TV: ["television"] }] });
-    const row = (id: number, brand: string, body: string) => ({ id, brand, body, day: new Date(id) });
-    await shop.insert([row(1, "a", "the télévision"), row(2, "a", "a tv, and a big one"), row(3, "b", "tv"), row(4, "b", "the radio")]);
-    const facets = ["brand", { column: "day", bounds: [new Date(2)] }];
-    const page = await shop.search({ text: "the tv", facets, orderBy: ["day"], snippets: 50, k: 2 });
-    assert.deepEqual([ids(page), page.total, page.hits[0]?.highlights?.[0]?.words], [[1, 2], 3, ["télévision"]]);
-    assert.deepEqual(page.facets?.map((it) => it.values), [
-      [{ value: "a", count: 2 }, { value: "b", count: 1 }],
-      [{ value: null, range: [null, new Date(2)], count: 1 }, { value: null, range: [new Date(2), null], count: 2 }],
-    ]);
-    assert.deepEqual(ids(await shop.search({ text: "tv", rerank: "long" })), [2, 1, 3]);
-    const replaced = await shop.replace("brand = {it}", [row(2, "a", "tv"), row(5, "a", "tv")], { parameters: { it: "a" } });
-    assert.deepEqual(replaced, { inserted: 1, updated: 1, deleted: 1 });
-    const { groups } = await shop.aggregate({ groupBy: ["brand"], order: "key", reversed: true });
-    assert.deepEqual(groups.map((it) => it.brand), ["b", "a"]);
-    assert.equal((await shop.replace("brand = 'b'", [])).deleted, 2);
-  });
+  await t.test(
+    "a page has totals, facets, orders and snippets, and a document is replaced",
+    async () => {
+      const shop = await db.create("shop", {
+        vectors: [
+          { name: "vector", metric: "cosine", embed: { model: "mini", from: ["brand", "body"] } },
+        ],
+        columns: [...BODY, { name: "brand", type: "string" }, { name: "day", type: "timestamp" }],
+      });
+      await shop.addTextIndex("text", {
+        columns: ["body"],
+        stopWords: "english",
+        synonyms: [{ TV: ["television"] }],
+      });
+      const row = (id: number, brand: string, body: string) => ({
+        id,
+        brand,
+        body,
+        day: new Date(id),
+      });
+      await shop.insert([
+        row(1, "a", "the télévision"),
+        row(2, "a", "a tv, and a big one"),
+        row(3, "b", "tv"),
+        row(4, "b", "the radio"),
+      ]);
+      const facets = ["brand", { column: "day", bounds: [new Date(2)] }];
+      const page = await shop.search({
+        text: "the tv",
+        facets,
+        orderBy: ["day"],
+        snippets: 50,
+        k: 2,
+      });
+      assert.deepEqual(
+        [ids(page), page.total, page.hits[0]?.highlights?.[0]?.words],
+        [[1, 2], 3, ["télévision"]],
+      );
+      assert.deepEqual(
+        page.facets?.map((it) => it.values),
+        [
+          [
+            { value: "a", count: 2 },
+            { value: "b", count: 1 },
+          ],
+          [
+            { value: null, range: [null, new Date(2)], count: 1 },
+            { value: null, range: [new Date(2), null], count: 2 },
+          ],
+        ],
+      );
+      assert.deepEqual(ids(await shop.search({ text: "tv", rerank: "long" })), [2, 1, 3]);
+      const replaced = await shop.replace("brand = {it}", [row(2, "a", "tv"), row(5, "a", "tv")], {
+        parameters: { it: "a" },
+      });
+      assert.deepEqual(replaced, { inserted: 1, updated: 1, deleted: 1 });
+      const { groups } = await shop.aggregate({ groupBy: ["brand"], order: "key", reversed: true });
+      assert.deepEqual(
+        groups.map((it) => it.brand),
+        ["b", "a"],
+      );
+      assert.equal((await shop.replace("brand = 'b'", [])).deleted, 2);
+    },
+  );
 
   await t.test("examples, formulas, MMR and typos rank", async () => {
     assert.deepEqual(ids(await docs.search({ like: [0n], k: 1 })), [1]);

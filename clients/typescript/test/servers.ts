@@ -95,5 +95,10 @@ export async function listenAsModel(t: TestContext): Promise<Record<string, stri
     response.end(JSON.stringify(response.statusCode === 200 ? { data } : { error: "too loud" }));
   });
   const url = `http://${address}/v1`;
-  return { VICINAL_MODELS__MINI__URL: url, VICINAL_MODELS__MINI__MODEL: "letters", VICINAL_MODELS__LONG__MODEL: "length", VICINAL_MODELS__LONG__URL: `${url}/rerank` };
+  return {
+    VICINAL_MODELS__MINI__URL: url,
+    VICINAL_MODELS__MINI__MODEL: "letters",
+    VICINAL_MODELS__LONG__MODEL: "length",
+    VICINAL_MODELS__LONG__URL: `${url}/rerank`,
+  };
 }

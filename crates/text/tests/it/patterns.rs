@@ -58,7 +58,10 @@ fn a_star_or_the_end_makes_a_prefix_and_long_words_may_have_typos() {
         ),
         ("stp", "hors* horse* eleph", "eleph*~1 hors* horse*~1"),
     ] {
-        assert_eq!(shown(&read(Analyser::default(), flags, text).unwrap()), expected, "{text}");
+        // Behind a bar stands the word as it is joined with a neighbour.
+        let all = shown(&read(Analyser::default(), flags, text).unwrap());
+        let own = Vec::from_iter(all.split(' ').filter_map(|key| key.split('|').next()));
+        assert_eq!(own.join(" "), expected, "{text}");
     }
 }
 

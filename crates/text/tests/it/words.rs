@@ -89,9 +89,14 @@ fn a_word_knows_its_position_and_its_bytes() {
 #[test]
 fn normal_forms_of_a_text_have_the_same_words() {
     let letters =
-        "aE_ 1=ßİǅﬁΣᾳй数ｶﾞーㄱㅏ각ำก\u{301}\u{323}\u{338}\u{345}\u{11a8}\u{ad}\u{bc6}\u{bbe}க";
+        "aE_ 1=ßİǅﬁ½㎒Σᾳй数ｶﾞーㄱㅏ각ำก\u{301}\u{323}\u{338}\u{345}\u{11a8}\u{ad}\u{bc6}\u{bbe}க";
     let (letters, mut random) = (Vec::from_iter(letters.chars()), SmallRng::seed_from_u64(1));
-    for analyser in [Analyser::default(), Analyser { accents: Accents::Keep, ..code() }] {
+    let first = Analyser { version: 1, ..Analyser::default() };
+    for analyser in [first, Analyser::default(), Analyser { accents: Accents::Keep, ..code() }] {
+        // After the first version, a symbol ends a word whatever its normal form is.
+        let letters = Vec::from_iter(
+            letters.iter().copied().filter(|it| analyser == first || !"=½㎒".contains(*it)),
+        );
         for _ in 0..5_000 {
             let text: String = (0..6).map(|_| letters.choose(&mut random).unwrap()).collect();
             let composed = ComposingNormalizerBorrowed::new_nfkc().normalize(&text);

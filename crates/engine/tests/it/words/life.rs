@@ -200,9 +200,10 @@ fn postings_need_their_feature_level() {
     engine.hold_level(10).unwrap();
     let index = TextChange::Add(TextIndex::new(ColumnId(0), "text", &["word"]));
     let sparse = Column::sparse(ColumnId(0), "terms", vicinal_types::ElementType::F32, true);
-    let mut spec = corpus::spec("c", 1, false);
+    let (mut spec, plain) =
+        (corpus::spec("c", 1, false), TextIndex { lists: Default::default(), ..corpus::index() });
     let columns = spec.schema.columns().iter().filter(|of| of.multi.is_none()).cloned().collect();
-    spec.schema = Schema::with_texts(IdType::Int64, columns, vec![corpus::index()]).unwrap();
+    spec.schema = Schema::with_texts(IdType::Int64, columns, vec![plain]).unwrap();
     for refused in [
         engine.change_text("", crate::fixture::NAME, index, None),
         engine.add_column("", crate::fixture::NAME, sparse, None).map(drop),

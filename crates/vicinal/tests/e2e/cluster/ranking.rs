@@ -39,8 +39,6 @@ inputs:
 /// A `~` is a space within an argument. The ids of examples are even, like those of the rows that
 /// pass the rule.
 const SEARCHES: [&str; 14] = [
-    "--text elephants~wolves --facet meta[0].a --facet lat:50 --order-by -lat --snippets 20",
-    "--text wolves --id 2 --exact --total --group-by body",
     "--about elephants~7 --exact",
     "--like 2 --like 40 --unlike 6 --exact",
     "--like 2 --like 40 --unlike 6 --like-method best --exact",
@@ -53,6 +51,8 @@ const SEARCHES: [&str; 14] = [
     "--id 2 --exact --diverse 0.8",
     "--id 2 --exact --filter body~ilike~'WOL%'~and~any_item(meta,x,x.a=1~and~x.b>0)",
     "--query tree.yaml --exact",
+    "--text elephants~wolves --facet meta[0].a --facet lat:50 --order-by -lat --snippets 20",
+    "--text wolves --id 2 --exact --total --group-by body",
 ];
 
 /// Each of its three parts leaves out rows that the other two let pass.

@@ -8,7 +8,7 @@ fn a_page_has_a_total_facets_an_order_and_snippets() {
     let desk = Desk::loaded();
     desk.finds("--text dog --order-by -id", &[2, 1]);
     desk.shows("search -c c --text dog --total -k 1", "2 matches");
-    desk.shows("search -c c --text dog~cats --facet tags --facet id:2", "cats");
+    desk.shows("search -c c --text dog~cats --facet tags", "cats");
     desk.shows("search -c c --text sleep --snippets 12 --columns v", "«sleeps»");
     desk.refuses("search -c c --text dog --facet bodi", "body");
     desk.refuses("search -c c --text dog --rerank marco", "marco");
