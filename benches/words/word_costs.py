@@ -1,5 +1,8 @@
 """Holds a server with one search thread against its peers. Run by benches/words.sh."""
 
+import json
+import os
+import subprocess
 import sys
 import tempfile
 import time
@@ -136,6 +139,28 @@ def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
     ):
         found = [hits.ids for hits in docs.search_batch(asked, 100)]
         print(f"| {name} | {judged(found)} | {took:,.0f} |")
+    if "vectors" in trees:
+        places = {id: row for row, id in enumerate(ids)}
+        labels = [[places[id] for id in queries[at]["relevant"]] for at in tested]
+        evaluate(db, folder, texts, trees["vectors"], labels)
+
+
+def evaluate(
+    db: Any, folder: Path, texts: list[str], stages: list[Any], labels: list[list[int]]
+) -> None:
+    """The same by `vicinal eval`, which has the intervals of the differences."""
+    lines = (
+        json.dumps(
+            {"text": text, "vector": stage.vector.tolist(), "relevant": relevant}
+        )
+        for text, stage, relevant in zip(texts, stages, labels, strict=True)
+    )
+    (file := folder / "queries.jsonl").write_text("\n".join(lines))
+    program = os.environ.get("VICINAL_PROGRAM") or Path(sys.prefix, "bin", "vicinal")
+    subprocess.run(
+        [program, "eval", "-c", "docs", "--exact", "--address", db.address, file],
+        check=True,
+    )
 
 
 def facet_values(count: int) -> dict[str, list[Any]]:

@@ -459,7 +459,10 @@ export class Collection<R extends object = Row> {
   async #models({ signal, timeoutMs, traceparent }: CallOptions): Promise<ModelColumn[]> {
     try {
       const { embeddings = [] } = await this.describe({ signal, timeoutMs, traceparent });
-      return embeddings.map(({ column = "", embed }) => ({ column, from: [embed?.from ?? "", ...(embed?.also_from ?? [])] }));
+      return embeddings.map(({ column = "", embed }) => ({
+        column,
+        from: [embed?.from ?? "", ...(embed?.also_from ?? [])],
+      }));
     } catch (error) {
       if (error instanceof VicinalError && error.code === "permission_denied") return [];
       throw error;

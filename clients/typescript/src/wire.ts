@@ -127,7 +127,7 @@ export interface Routes {
     figures?: Array<string> | undefined;
     /** A condition, such as `price < {max} and category in ["a", "b"]`. */
     filter?: string | null | undefined;
-    /** Columns, or units of a timestamp from `second(created)` to `year(created)`. */
+    /** Columns, paths such as `meta.brand`, or units of a timestamp from `second(created)` to `year(created)`. */
     group_by?: Array<string> | undefined;
     /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
     key?: string | number | null | undefined;
@@ -139,6 +139,8 @@ export interface Routes {
     parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
     /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
     partial_ok?: boolean | undefined;
+    /** Reverse that order: the fewest rows first, or descending keys. Nulls still come last. */
+    reversed?: boolean | undefined;
     /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
     session?: Array<{
       index: string | number;
@@ -252,7 +254,7 @@ export interface Routes {
     consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
     /** To page through the hits: `""` for the first page, then the `next` of the page before. */
     cursor?: string | null | undefined;
-    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100. */
+    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
     depth?: number | undefined;
     /** Prefer hits that differ from those before them. */
     diverse?: Diversity | undefined;
@@ -260,13 +262,15 @@ export interface Routes {
     effort?: number | null | undefined;
     /** Compare with every row. */
     exact?: boolean | undefined;
+    /** Count them by these too. */
+    facets?: Array<Facet> | undefined;
     /** A condition, such as `price < {max} and category in ["a", "b"]`. */
     filter?: string | null | undefined;
     /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
     formula?: string | null | undefined;
     /** How the rankings by words and by a vector are fused. Default: `rrf`. */
     fuse?: "rrf" | "min_max" | "dbsf" | "arctan" | null | undefined;
-    /** Find `k` groups by this column. */
+    /** Find `k` groups by this column, or by a path such as `meta.brand`. */
     group_by?: string | undefined;
     /** The rows of each group. Default: 1. */
     group_size?: number | undefined;
@@ -284,12 +288,16 @@ export interface Routes {
     like?: Examples | null | undefined;
     /** How these examples become a search. Default: `average`. */
     like_method?: "average" | "best" | "sum" | null | undefined;
+    /** The same as a share, from 0 to 100. */
+    min_percent?: number | null | undefined;
     /** The mean recall to reach. Default: that of the column, or 0.95. */
     min_recall?: number | null | undefined;
     /** How many of the different words a row needs. Default: 1. */
     min_words?: number | null | undefined;
     /** How many of the nearest rows to skip. */
     offset?: number | undefined;
+    /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+    order_by?: Array<string> | undefined;
     /** The values of the `{names}` in the condition. They are never read as its text. */
     parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
     /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
@@ -300,6 +308,10 @@ export interface Routes {
     query?: Stage | null | undefined;
     /** The score at which hits end. */
     radius?: number | null | undefined;
+    /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
+    rerank?: string | null | undefined;
+    /** The columns that it reads. Default: those of the text index. */
+    rerank_columns?: Array<string> | undefined;
     /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
     session?: Array<{
       index: string | number;
@@ -307,7 +319,9 @@ export interface Routes {
     }> | undefined;
     /** Leave out an example that is not there or has no vector. */
     skip_missing?: boolean | undefined;
-    /** Read `"a phrase"`, `+must`, `-not` and `prefix*` in the text. */
+    /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
+    snippets?: number | undefined;
+    /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
     syntax?: boolean | undefined;
     /** Words to rank by. With `vector`, `id`, `about` or `like`, both rankings are fused. */
     text?: string | null | undefined;
@@ -317,6 +331,8 @@ export interface Routes {
     text_weight?: number | null | undefined;
     /** Milliseconds until the caller gives up. */
     timeout_ms?: number | undefined;
+    /** Count all matches. */
+    total?: boolean | undefined;
     /** Let words of 5 letters have one typo, and words of 9 letters two. */
     typos?: boolean | undefined;
     /** Rows and vectors that the hits should be unlike. */
@@ -483,7 +499,7 @@ export interface Routes {
     consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
     /** To page through the hits: `""` for the first page, then the `next` of the page before. */
     cursor?: string | null | undefined;
-    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100. */
+    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
     depth?: number | undefined;
     /** Prefer hits that differ from those before them. */
     diverse?: Diversity | undefined;
@@ -493,13 +509,15 @@ export interface Routes {
     encoding?: "numbers" | "base64" | null | undefined;
     /** Compare with every row. */
     exact?: boolean | undefined;
+    /** Count them by these too. */
+    facets?: Array<Facet> | undefined;
     /** A condition, such as `price < {max} and category in ["a", "b"]`. */
     filter?: string | null | undefined;
     /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
     formula?: string | null | undefined;
     /** How the rankings by words and by a vector are fused. Default: `rrf`. */
     fuse?: "rrf" | "min_max" | "dbsf" | "arctan" | null | undefined;
-    /** Find `k` groups by this column. */
+    /** Find `k` groups by this column, or by a path such as `meta.brand`. */
     group_by?: string | undefined;
     /** The rows of each group. Default: 1. */
     group_size?: number | undefined;
@@ -517,12 +535,16 @@ export interface Routes {
     like?: Examples | null | undefined;
     /** How these examples become a search. Default: `average`. */
     like_method?: "average" | "best" | "sum" | null | undefined;
+    /** The same as a share, from 0 to 100. */
+    min_percent?: number | null | undefined;
     /** The mean recall to reach. Default: that of the column, or 0.95. */
     min_recall?: number | null | undefined;
     /** How many of the different words a row needs. Default: 1. */
     min_words?: number | null | undefined;
     /** How many of the nearest rows to skip. */
     offset?: number | undefined;
+    /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+    order_by?: Array<string> | undefined;
     /** The values of the `{names}` in the condition. They are never read as its text. */
     parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
     /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
@@ -533,6 +555,10 @@ export interface Routes {
     query?: Stage | null | undefined;
     /** The score at which hits end. */
     radius?: number | null | undefined;
+    /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
+    rerank?: string | null | undefined;
+    /** The columns that it reads. Default: those of the text index. */
+    rerank_columns?: Array<string> | undefined;
     /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
     session?: Array<{
       index: string | number;
@@ -540,7 +566,9 @@ export interface Routes {
     }> | undefined;
     /** Leave out an example that is not there or has no vector. */
     skip_missing?: boolean | undefined;
-    /** Read `"a phrase"`, `+must`, `-not` and `prefix*` in the text. */
+    /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
+    snippets?: number | undefined;
+    /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
     syntax?: boolean | undefined;
     /** Words to rank by. With `vector`, `id`, `about` or `like`, both rankings are fused. */
     text?: string | null | undefined;
@@ -550,6 +578,8 @@ export interface Routes {
     text_weight?: number | null | undefined;
     /** Milliseconds until the caller gives up. */
     timeout_ms?: number | undefined;
+    /** Count all matches. */
+    total?: boolean | undefined;
     /** Let words of 5 letters have one typo, and words of 9 letters two. */
     typos?: boolean | undefined;
     /** Rows and vectors that the hits should be unlike. */
@@ -559,6 +589,21 @@ export interface Routes {
     /** The vector column, if not the default one. */
     vector_column?: string | null | undefined;
   }; answer: {
+    /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */
+    ended_by_depth?: boolean | null | undefined;
+    /** One for each of the request's. */
+    facets?: Array<{
+      column: string;
+      /** All different values, also those past the limit. */
+      value_count: number;
+      values: Array<{
+        count: number;
+        /** The bound that a range includes, and the one before which it ends. An open end is null. */
+        range?: Array<unknown> | null | undefined;
+        /** Null for a range. */
+        value: unknown;
+      }>;
+    }> | undefined;
     /** Nearest first. */
     hits: Array<Hit>;
     /** With `partial_ok`: a line for each part that the answer lacks. */
@@ -570,6 +615,10 @@ export interface Routes {
     /** In a cluster: how far each shard was when it was read. */
     read_at?: Array<Position> | undefined;
     report: plain_SearchReport;
+    /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
+    total?: number | null | undefined;
+    /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
+    total_is_bounded?: boolean | null | undefined;
     /** The type of `id` and of each column. */
     types: { [key: string]: string };
   } };
@@ -587,7 +636,7 @@ export interface Routes {
     columns?: Array<string> | undefined;
     /** How fresh the answer must be. Default: `strong`. */
     consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100. */
+    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
     depth?: number | undefined;
     /** Prefer hits that differ from those before them. */
     diverse?: Diversity | undefined;
@@ -597,13 +646,15 @@ export interface Routes {
     encoding?: "numbers" | "base64" | null | undefined;
     /** Compare with every row. */
     exact?: boolean | undefined;
+    /** Count them by these too. */
+    facets?: Array<Facet> | undefined;
     /** A condition, such as `price < {max} and category in ["a", "b"]`. */
     filter?: string | null | undefined;
     /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
     formula?: string | null | undefined;
     /** How the rankings by words and by a vector are fused. Default: `rrf`. */
     fuse?: "rrf" | "min_max" | "dbsf" | "arctan" | null | undefined;
-    /** Find `k` groups by this column. */
+    /** Find `k` groups by this column, or by a path such as `meta.brand`. */
     group_by?: string | undefined;
     /** The rows of each group. Default: 1. */
     group_size?: number | undefined;
@@ -615,12 +666,16 @@ export interface Routes {
     k?: number | null | undefined;
     /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
     key?: string | number | null | undefined;
+    /** The same as a share, from 0 to 100. */
+    min_percent?: number | null | undefined;
     /** The mean recall to reach. Default: that of the column, or 0.95. */
     min_recall?: number | null | undefined;
     /** How many of the different words a row needs. Default: 1. */
     min_words?: number | null | undefined;
     /** How many of the nearest rows to skip. */
     offset?: number | undefined;
+    /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+    order_by?: Array<string> | undefined;
     /** The values of the `{names}` in the condition. They are never read as its text. */
     parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
     /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
@@ -631,12 +686,18 @@ export interface Routes {
     queries?: Array<Stage> | null | undefined;
     /** The score at which hits end. */
     radius?: number | null | undefined;
+    /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
+    rerank?: string | null | undefined;
+    /** The columns that it reads. Default: those of the text index. */
+    rerank_columns?: Array<string> | undefined;
     /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
     session?: Array<{
       index: string | number;
       shard: string | number;
     }> | undefined;
-    /** Read `"a phrase"`, `+must`, `-not` and `prefix*` in the text. */
+    /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
+    snippets?: number | undefined;
+    /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
     syntax?: boolean | undefined;
     /** The text index, if not the default one. */
     text_index?: string | null | undefined;
@@ -646,6 +707,8 @@ export interface Routes {
     texts?: Array<string> | null | undefined;
     /** Milliseconds until the caller gives up. */
     timeout_ms?: number | undefined;
+    /** Count all matches. */
+    total?: boolean | undefined;
     /** Let words of 5 letters have one typo, and words of 9 letters two. */
     typos?: boolean | undefined;
     /** The vector column, if not the default one. */
@@ -662,7 +725,27 @@ export interface Routes {
     report: plain_SearchReport;
     /** One for each search, in their order. */
     results: Array<{
+      /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */
+      ended_by_depth?: boolean | null | undefined;
+      /** One for each of the request's. */
+      facets?: Array<{
+        column: string;
+        /** All different values, also those past the limit. */
+        value_count: number;
+        values: Array<{
+          count: number;
+          /** The bound that a range includes, and the one before which it ends. An open end is null. */
+          range?: Array<unknown> | null | undefined;
+          /** Null for a range. */
+          value: unknown;
+        }>;
+      }> | undefined;
+      /** Nearest first. */
       hits: Array<Hit>;
+      /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
+      total?: number | null | undefined;
+      /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
+      total_is_bounded?: boolean | null | undefined;
     }>;
     /** The type of `id` and of each column. */
     types: { [key: string]: string };
@@ -734,8 +817,10 @@ export interface Routes {
     condition?: string | null | undefined;
     /** Skip rows whose ids are new. */
     existing_only?: boolean | undefined;
-    /** The values of the `{names}` in the condition. */
+    /** The values of the `{names}` in the condition, or in `replace`. */
     parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
+    /** The same write deletes the other rows that pass this filter, such as the old chunks of a document. */
+    replace?: string | null | undefined;
     /** Objects with `id` and the columns. A column that is left out gets its default, or null. */
     rows: Array<Row>;
     /** Milliseconds until the caller gives up. A write that timed out may still happen. */
@@ -745,6 +830,8 @@ export interface Routes {
   }; answer: {
     /** It is left out if the only copy has applied the write. */
     copies?: Copies | null | undefined;
+    /** With `replace`: the other rows that were deleted. */
+    deleted?: number | null | undefined;
     inserted: number;
     /** The places in `rows`, from 0, of those that were skipped. */
     left_out: Array<number>;
@@ -927,8 +1014,8 @@ export type Diversity = boolean | number | {
 };
 
 export type Embed = {
-  /** The column of strings that is embedded. */
-  from: string;
+  /** The column of strings that is embedded, or several. */
+  from: string | Array<string>;
   /** Its name in the server's configuration. */
   model: string;
   /** Its name at its endpoint. Default: that of the configuration. */
@@ -957,6 +1044,22 @@ export type Error = {
 /** An id, or a list of ids and vectors. A text among them is an id. */
 export type Examples = string | number | Array<string | number | Array<unknown> | { [key: string]: unknown }>;
 
+/** A column, a path such as `meta.brand`, a unit of time such as `month(created)`, or one of these with options. */
+export type Facet = string | FacetOptions;
+
+/** Counts the matches by their values. */
+export type FacetOptions = {
+  /** Ascending numbers or timestamps. The ranges before, between and behind them are counted. */
+  bounds?: Array<unknown> | undefined;
+  column: string;
+  /** What the user has chosen here. It holds for the hits and the other facets, and not for this one. */
+  filter?: string | null | undefined;
+  /** The most values. Default: 10. */
+  limit?: number | undefined;
+  /** Which values come first. Default: `count`, those with the most rows. */
+  order?: "count" | "key" | null | undefined;
+};
+
 /** A row that a search has found. */
 export type Hit = {
   /** With `group_by`: the value of that column. */
@@ -968,6 +1071,8 @@ export type Hit = {
     item: number;
     /** The start and the end of each word, in bytes of UTF-8. */
     ranges: Array<[number,number]>;
+    /** With `snippets`: the part of the text that the ranges are in. */
+    snippet?: string | undefined;
   }> | undefined;
   id: string;
   /** Across tenants it has the shard key too, since ids may repeat. */
@@ -1002,7 +1107,7 @@ export type ScalarColumn = {
   type: "bool" | "int8" | "int16" | "int32" | "int64" | "float32" | "float64" | "string" | "timestamp" | "json" | "array<bool>" | "array<int8>" | "array<int16>" | "array<int32>" | "array<int64>" | "array<float32>" | "array<float64>" | "array<string>" | "array<timestamp>";
 };
 
-/** A stage of a search. It has one of `text`, `about`, `vector`, `id`, `like`, `fuse`, `formula` and `diverse`. */
+/** A stage of a search. It has one of `text`, `about`, `vector`, `id`, `like`, `fuse`, `formula`, `diverse` and `rerank`. */
 export type Stage = {
   /** A text that the column's model embeds. */
   about?: string | null | undefined;
@@ -1010,6 +1115,8 @@ export type Stage = {
   all_words?: boolean | undefined;
   /** The vector column, if not the default one. */
   column?: string | null | undefined;
+  /** The columns that it reads. Default: those of the text index. */
+  columns?: Array<string> | undefined;
   /** The rows that it hands up. Default: 100. */
   depth?: number | undefined;
   /** Reorders the rows of its input, so that each differs from those before it. */
@@ -1036,10 +1143,14 @@ export type Stage = {
   like?: Examples | null | undefined;
   /** How these examples become a search. Default: `average`. */
   method?: "average" | "best" | "sum" | null | undefined;
+  /** The same as a share, from 0 to 100. */
+  min_percent?: number | null | undefined;
   /** The mean recall to reach. */
   min_recall?: number | null | undefined;
   /** How many of the different words a row needs. Default: 1. */
   min_words?: number | null | undefined;
+  /** A reranker of the server's configuration. */
+  model?: string | null | undefined;
   /** Its name in the `stages` of a hit. */
   name?: string | undefined;
   /** The values of the `{names}` in `filter`, `scope` and `formula`. */
@@ -1048,13 +1159,15 @@ export type Stage = {
   prefix?: boolean | undefined;
   /** The score at which its rows end. */
   radius?: number | null | undefined;
+  /** A question, for which `model` scores the first `depth` rows of its input. Default: 50. */
+  rerank?: string | null | undefined;
   /** The constant of `rrf`. Default: 60. */
   rrf_k?: number | null | undefined;
   /** A filter. Only its rows are found, and only they count in the statistics of words. */
   scope?: string | null | undefined;
   /** Leave out an example that is not there or has no vector. */
   skip_missing?: boolean | undefined;
-  /** Read `"a phrase"`, `+must`, `-not` and `prefix*`. */
+  /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets. */
   syntax?: boolean | undefined;
   /** Words to rank by. */
   text?: string | null | undefined;
@@ -1082,8 +1195,14 @@ export type TextIndex = {
   name: string;
   /** Whether phrases can be searched. Default: true. */
   positions?: boolean | null | undefined;
-  /** `words`, the default, or `code`. */
+  /** `words`, the default, `code` or `products`. */
   split?: string | undefined;
+  /** A language such as `english`, a list, or both as `{ english: [etc] }`. `[]` is none. */
+  stop_words?: string | Array<string> | { [key: string]: Array<string> } | null | undefined;
+  /** Signs that count as letters, such as `+#`. Left out, this and the following keep their values. */
+  symbols?: string | null | undefined;
+  /** Each is a list of words that find each other, or `{ nyc: [new york] }` for one way. */
+  synonyms?: Array<Array<string> | { [key: string]: Array<string> }> | null | undefined;
 };
 
 /** Numbers, base64 of little-endian f32 or of bytes, a list of these, or a sparse vector. */
@@ -1256,6 +1375,8 @@ export type plain_EmbeddedColumn = {
 
 /** How a column of dense floats gets its vectors from texts. It needs feature level 14. A row of a write is embedded if it has no vector there: the column is left out, or the row's bit in `nulls` is set. An update that sets the text embeds it again. A null or blank text gives no vector, which only a nullable column allows. */
 export type plain_Embedding = {
+  /** Further columns of strings. A row's text is then its values that are not blank, joined by blank lines. An update sets all of these columns or none. It needs feature level 16. */
+  also_from: Array<string>;
   /** The model's vector of a fixed text, in a short form. The server records it when rows are first embedded, and then refuses a model that gives another. A declaration cannot change it. */
   fingerprint: string;
   /** A column of strings. */
@@ -1729,7 +1850,7 @@ export type plain_StagePlan = {
   found: number;
   /** The names of its inputs. */
   inputs: Array<string>;
-  /** `nearest`, `sparse`, `text`, `recommend`, `fuse`, `formula` or `diverse`. */
+  /** `nearest`, `sparse`, `text`, `recommend`, `fuse`, `formula`, `diverse`, `rerank` or `order`. */
   kind: string;
   mean_length: number;
   name: string;
@@ -1791,6 +1912,27 @@ export type plain_StageWay = {
   way: string;
 };
 
+/** Words that make no hit alone, that `all_words` does not need, and that are not marked. */
+export type plain_StopWords = {
+  /** The language whose usual stop words these are, such as `english`. Default: none. */
+  language: string;
+  /** Further ones. */
+  words: Array<string>;
+};
+
+/** Words or phrases that stand for each other. */
+export type plain_Synonym = {
+  /** They find these too, but these do not find them. */
+  also: Array<string>;
+  /** Each finds the others. */
+  words: Array<string>;
+};
+
+/** All synonyms of a text index. */
+export type plain_Synonyms = {
+  entries: Array<plain_Synonym>;
+};
+
 /** A column of strings, or of arrays of strings. */
 export type plain_TextColumn = {
   name: string;
@@ -1798,9 +1940,9 @@ export type plain_TextColumn = {
   weight: number;
 };
 
-/** An index of the words in some columns. Only `k1` and `b` can change. */
+/** An index of the words in some columns. Only `k1`, `b`, `stop_words` and `synonyms` can change. */
 export type plain_TextIndex = {
-  /** `fold` or `keep`, for Latin and Greek letters. Default: `fold`. */
+  /** `fold` or `keep`, for accents and other marks that people leave out. Default: `fold`. */
   accents: string;
   /** BM25: how much a row's length counts, 0 to 1. Default: 0.75. */
   b?: number | undefined;
@@ -1814,8 +1956,13 @@ export type plain_TextIndex = {
   name: string;
   /** Whether phrases can be searched. Default: yes. */
   positions?: boolean | undefined;
-  /** `words`, or `code`, which also cuts `camelCase` and keeps `snake_case` whole. Default: `words`. */
+  /** `words`; `code`, which also cuts `camelCase` and keeps `snake_case` whole; or `products`, which finds `MT-1023` by its parts and as a whole. Default: `words`. */
   split: string;
+  /** They apply to queries only, and have at most 256 KiB together. */
+  stop_words?: plain_StopWords | undefined;
+  /** Up to 16 signs that count as letters, such as `+#`. This, `products` and the following need feature level 16. A declaration that leaves one of these three out keeps its value. */
+  symbols?: string | undefined;
+  synonyms?: plain_Synonyms | undefined;
 };
 
 /** All text indexes of a collection. */
@@ -1968,6 +2115,8 @@ export type vicinal_v1_AggregateRequest = {
   options?: vicinal_v1_ReadOptions | undefined;
   /** Which groups come first. Default: those with the most rows. */
   order?: vicinal_v1_GroupOrder | undefined;
+  /** Whether the order is reversed: the fewest rows first, or descending keys. Nulls still come last, and ties by rows go to the lower keys. */
+  reversed?: boolean | undefined;
 };
 
 export type vicinal_v1_AggregateResponse = {
@@ -2602,6 +2751,8 @@ export type vicinal_v1_EmbeddedColumn = {
 
 /** How a column of dense floats gets its vectors from texts. It needs feature level 14. A row of a write is embedded if it has no vector there: the column is left out, or the row's bit in `nulls` is set. An update that sets the text embeds it again. A null or blank text gives no vector, which only a nullable column allows. */
 export type vicinal_v1_Embedding = {
+  /** Further columns of strings. A row's text is then its values that are not blank, joined by blank lines. An update sets all of these columns or none. It needs feature level 16. */
+  alsoFrom?: Array<string> | undefined;
   /** The model's vector of a fixed text, in a short form. The server records it when rows are first embedded, and then refuses a model that gives another. A declaration cannot change it. */
   fingerprint?: string | undefined;
   /** A column of strings. */
@@ -2730,6 +2881,39 @@ export type vicinal_v1_Expression = {
   parameter?: string | undefined;
   /** A constant. */
   value?: vicinal_v1_FilterValue | undefined;
+};
+
+/** Counts the matches of a search by their values. Nulls are left out. */
+export type vicinal_v1_Facet = {
+  /** Up to 1,024 ascending numbers or timestamps. The matches are then counted in the ranges before, between and behind them, and every range is in the answer. A range includes its lower bound. */
+  bounds?: Array<vicinal_v1_Value> | undefined;
+  /** As in GroupColumn. With `bounds` it may hold floats too. */
+  column?: string | undefined;
+  /** What the user has chosen in this facet. It holds for the hits, the total and the other facets. This facet counts the matches of a text without it, so that its other values stay visible. */
+  filter?: vicinal_v1_Filter | undefined;
+  /** The most values in the answer; 1 to 65,536, default 10. */
+  limit?: number | undefined;
+  /** Which values come first. Default: those with the most rows. */
+  order?: vicinal_v1_GroupOrder | undefined;
+  /** As in GroupColumn. */
+  timeUnit?: vicinal_v1_TimeUnit | undefined;
+};
+
+export type vicinal_v1_FacetCounts = {
+  column?: string | undefined;
+  /** The different values, with those that the limit has cut off. */
+  valueCount?: string | undefined;
+  values?: Array<vicinal_v1_FacetValue> | undefined;
+};
+
+/** A value or a range, and the matches that have it. */
+export type vicinal_v1_FacetValue = {
+  /** The bounds of a range. An open end is not set. */
+  lower?: vicinal_v1_Value | undefined;
+  rows?: string | undefined;
+  upper?: vicinal_v1_Value | undefined;
+  /** Not set for a range. */
+  value?: vicinal_v1_Value | undefined;
 };
 
 /** What a search would read from the store if the caches were empty. */
@@ -2862,7 +3046,7 @@ export type vicinal_v1_FlushResponse = {
 
 /** Scores the rows of its inputs by a number in the language of filters. Higher is nearer. */
 export type vicinal_v1_Formula = {
-  /** It may read columns, `score`, which is that of the first input, and the stages below it that have a `name`. A stage that did not hand the row up gives null. A null result is 0. */
+  /** It may read columns, `score`, which is that of the first input, and the stages below it that have a `name`. A stage that did not hand the row up gives null. Rows with a null result come last, with the lowest float as their score. */
   expression?: vicinal_v1_Filter | undefined;
 };
 
@@ -2876,7 +3060,7 @@ export type vicinal_v1_Fuse = {
   rrfK?: number | undefined;
 };
 
-/** How the scores of an input are made comparable. Distances are negated first. - `FUSE_METHOD_UNSPECIFIED`: Same as RRF. - `FUSE_METHOD_RRF`: 1 / (rrf_k + rank), from rank 1. - `FUSE_METHOD_MIN_MAX`: Stretches the input's scores to 0..1. - `FUSE_METHOD_DBSF`: Stretches their mean ± 3 standard deviations to 0..1. - `FUSE_METHOD_ARCTAN`: Maps each score to 0..1 by itself, like the weighted ranker of Milvus. */
+/** How the scores of an input are made comparable. Distances are negated first. - `FUSE_METHOD_UNSPECIFIED`: Same as RRF. - `FUSE_METHOD_RRF`: 1 / (rrf_k + rank), from rank 1. Equal scores share their best rank. - `FUSE_METHOD_MIN_MAX`: Stretches the input's scores to 0..1. - `FUSE_METHOD_DBSF`: Stretches their mean ± 3 standard deviations to 0..1. - `FUSE_METHOD_ARCTAN`: Maps each score to 0..1 by itself, like the weighted ranker of Milvus. */
 export type vicinal_v1_FuseMethod = "FUSE_METHOD_UNSPECIFIED" | "FUSE_METHOD_RRF" | "FUSE_METHOD_MIN_MAX" | "FUSE_METHOD_DBSF" | "FUSE_METHOD_ARCTAN";
 
 /** What the advice is predicted to bring. */
@@ -2990,7 +3174,7 @@ export type vicinal_v1_Group = {
 
 /** A column that rows are grouped by. */
 export type vicinal_v1_GroupColumn = {
-  /** A column of bools, integers, timestamps or strings, or of arrays of those types. A row with an array counts once in the group of each distinct item. An empty array is in no group, and a null array is in the null group. */
+  /** A column of bools, integers, timestamps or strings, or of arrays of those types. A row with an array counts once in the group of each distinct item. An empty array is in no group, and a null array is in the null group. Or a path into JSON, as `meta.brand` or `json_get(meta, '$.brand')`. Its keys ascend as bools, numbers, strings. Objects count as null. */
   column?: string | undefined;
   /** For a timestamp column: group rows by this unit of time, in UTC. Default: each value is a group. */
   timeUnit?: vicinal_v1_TimeUnit | undefined;
@@ -3012,6 +3196,8 @@ export type vicinal_v1_Highlight = {
   hit?: number | undefined;
   /** The text's place in an array; 0 for a string. */
   item?: number | undefined;
+  /** With `snippet_characters`: the part of the text with the most words of the search, and `…` where it is cut. The ranges are then those in the snippet. */
+  snippet?: string | undefined;
   /** Ranges of UTF-8 bytes, in order. They cover whole characters, and do not overlap. */
   starts?: Array<number> | undefined;
 };
@@ -3028,6 +3214,8 @@ export type vicinal_v1_HitGroup = {
 export type vicinal_v1_Hits = {
   /** The columns asked for, in the order of the ids. */
   columns?: Array<vicinal_v1_ColumnValues> | undefined;
+  /** Whether there are fewer than k hits or groups because a stage has reached its `depth`. */
+  endedByDepth?: boolean | undefined;
   /** With `group_by`: the groups. Each covers a consecutive run of the ids. */
   groups?: Array<vicinal_v1_HitGroup> | undefined;
   /** With `highlight`: one for each text with a word of the search, in the order of the hits. */
@@ -3036,6 +3224,8 @@ export type vicinal_v1_Hits = {
   ids?: vicinal_v1_Ids | undefined;
   /** With a shard key that the request does not fix: the tenant of each row, in the order of the ids. */
   keys?: vicinal_v1_ColumnValues | undefined;
+  /** With `total` or `facets`. */
+  matches?: vicinal_v1_Matches | undefined;
   /** One score per row. */
   scores?: Array<number> | undefined;
   /** For a tree: each stage below the top, and the top if it has a name. Inputs come first. */
@@ -3248,8 +3438,12 @@ export type vicinal_v1_ListModelsRequest = {
 };
 
 export type vicinal_v1_ListModelsResponse = {
-  /** By name. */
+  /** The highest feature level of this node, from 16 on. A node ignores the fields of later levels, so clients ask before they send those. */
+  featureLevel?: number | undefined;
+  /** Those that embed, by name. */
   models?: Array<vicinal_v1_Model> | undefined;
+  /** Those for Rerank. */
+  rerankers?: Array<vicinal_v1_Model> | undefined;
 };
 
 export type vicinal_v1_ListRolesRequest = { [key: string]: never };
@@ -3345,6 +3539,15 @@ export type vicinal_v1_MapResponse = {
   readAt?: Array<vicinal_v1_Position> | undefined;
   /** The vector column. */
   vectorColumn?: string | undefined;
+};
+
+/** The matches of one query. Those of a text are all rows that it finds. Any other search, and a stage with a radius, matches the rows that it hands up. */
+export type vicinal_v1_Matches = {
+  /** One for each of the request's. */
+  facets?: Array<vicinal_v1_FacetCounts> | undefined;
+  /** Whether a stage has handed up as many rows as its depth allows, so that more might match. */
+  isBounded?: boolean | undefined;
+  total?: string | undefined;
 };
 
 export type vicinal_v1_MemoryComponent = {
@@ -3623,7 +3826,7 @@ export type vicinal_v1_Query = {
   filter?: vicinal_v1_Filter | undefined;
   formula?: vicinal_v1_Formula | undefined;
   fuse?: vicinal_v1_Fuse | undefined;
-  /** Fuse and Formula need at least one, and Diverse exactly one. With inputs, Nearest, Recommend and Text score only their rows, exactly. */
+  /** Fuse and Formula need at least one, Diverse and Rerank exactly one. With inputs, Nearest, Recommend and Text score only their rows, exactly. */
   inputs?: Array<vicinal_v1_Query> | undefined;
   /** Its name in `Hits.stages`. Default: the name of its column or text index, or `fuse`, `formula` or `diverse`; with `_2` and so on where that is taken. */
   name?: string | undefined;
@@ -3631,6 +3834,7 @@ export type vicinal_v1_Query = {
   /** As in SearchRequest, for the scores of this stage. */
   radius?: number | undefined;
   recommend?: vicinal_v1_Recommend | undefined;
+  rerank?: vicinal_v1_Rerank | undefined;
   text?: vicinal_v1_Text | undefined;
   /** Its weight as an input of Fuse. Default: 1. */
   weight?: number | undefined;
@@ -3757,6 +3961,18 @@ export type vicinal_v1_RequestInFlight = {
   database?: string | undefined;
   requestId?: string | undefined;
   rpc?: string | undefined;
+};
+
+/** Scores the rows of its input by a model that reads the question with each row's text. Higher is nearer. Its `depth` is the number of rows that are scored: at most 1,024, default 50 or k. A tree has at most one such stage. It needs feature level 16. A client may run the model itself. Without `model` and `scored`, the answer has the rows to score, with `columns`. The client then repeats the search with `scored`. */
+export type vicinal_v1_Rerank = {
+  /** Columns of strings, whose values are joined by blank lines. Default: those of the first text index that the input searches, or else of the default one, or else those that a model embeds. */
+  columns?: Array<string> | undefined;
+  /** A reranker under `models` in the server's configuration. */
+  model?: string | undefined;
+  /** At most 64 KiB. */
+  question?: string | undefined;
+  /** The `ids`, `keys` and `scores` of the rows. Others are left out. */
+  scored?: vicinal_v1_Hits | undefined;
 };
 
 /** What a node used in a window. In a total, each field is the sum over the nodes. */
@@ -4032,6 +4248,7 @@ export type vicinal_v1_SearchBatchRequest = {
   columns?: Array<string> | undefined;
   /** Default: `default`. */
   database?: string | undefined;
+  facets?: Array<vicinal_v1_Facet> | undefined;
   /** For each of the queries, as in SearchRequest. */
   filter?: vicinal_v1_Filter | undefined;
   /** For each of the queries, as in SearchRequest. */
@@ -4049,6 +4266,7 @@ export type vicinal_v1_SearchBatchRequest = {
   /** As in SearchRequest, one list for each query. Default: all groups. */
   onlyGroups?: Array<vicinal_v1_GroupKeys> | undefined;
   options?: vicinal_v1_ReadOptions | undefined;
+  orderBy?: Array<vicinal_v1_Filter> | undefined;
   params?: vicinal_v1_SearchParams | undefined;
   /** Trees, in place of `vectors`; as in SearchRequest. The depths of all stages are at most 1,048,576 together. Higher scores must be nearer in all trees, or in none. */
   queries?: Array<vicinal_v1_Query> | undefined;
@@ -4056,6 +4274,9 @@ export type vicinal_v1_SearchBatchRequest = {
   radius?: number | undefined;
   /** Only for requests between nodes. */
   round?: string | undefined;
+  snippetCharacters?: number | undefined;
+  /** This and the following are as in SearchRequest. */
+  total?: boolean | undefined;
   /** Which vector column. Default: see `CollectionSpec.default_vector`. */
   vectorColumn?: string | undefined;
   /** 1 to 16,384 vectors. Their number times k is at most 1,048,576. */
@@ -4120,9 +4341,11 @@ export type vicinal_v1_SearchRequest = {
   cursor?: string | undefined;
   /** Default: `default`. */
   database?: string | undefined;
+  /** Up to 32. They imply `total`. */
+  facets?: Array<vicinal_v1_Facet> | undefined;
   /** Only rows that pass can be found, however few they are. Default: all rows. */
   filter?: vicinal_v1_Filter | undefined;
-  /** Group hits by this bool, integer, timestamp or string column. Nulls form one group. k and offset then count groups, and the answer has the nearest rows of the k nearest groups. A group ranks by its nearest row. Fewer than k groups are returned only if fewer exist. Default: no grouping. */
+  /** Group hits by this bool, integer, timestamp or string column, or by a path into JSON such as `meta.brand`. Nulls form one group, with the arrays and objects of a path. k and offset then count groups, and the answer has the nearest rows of the k nearest groups. A group ranks by its nearest row. Fewer than k groups are returned only if fewer exist. Default: no grouping. */
   groupBy?: string | undefined;
   /** Maximum rows per group; (k + offset) times this is at most 16,384. Default: 1. */
   groupSize?: number | undefined;
@@ -4137,6 +4360,8 @@ export type vicinal_v1_SearchRequest = {
   /** With `group_by`: only these groups can be found, at most k + offset of them. Default: all groups. */
   onlyGroups?: vicinal_v1_GroupKeys | undefined;
   options?: vicinal_v1_ReadOptions | undefined;
+  /** Orders all matches by up to 32 keys, and then by id. A key is a column, a path such as `meta.year`, or an expression as in Formula, of any scalar type. It ascends, unless it begins with a minus. `score` alone puts the best first. Nulls come last. Strings count with their first 1,024 bytes. With this, `total` or `facets`, a blank Text at the top matches all rows. */
+  orderBy?: Array<vicinal_v1_Filter> | undefined;
   params?: vicinal_v1_SearchParams | undefined;
   /** A tree of stages, in place of `vector` and `vector_column`. `filter` holds for all its stages, `params` for those without their own, and `radius` for the top one. `cursor` needs a single stage, and `inner_radius` a dense vector at the top. `only_groups` is refused. */
   query?: vicinal_v1_Query | undefined;
@@ -4144,6 +4369,10 @@ export type vicinal_v1_SearchRequest = {
   radius?: number | undefined;
   /** Only for requests between nodes. */
   round?: string | undefined;
+  /** If above 0, each Highlight has a snippet of about so many characters, at most 65,536. It implies `highlight`. A hit without a word of the search gets the start of its longest text. */
+  snippetCharacters?: number | undefined;
+  /** Whether `Hits.matches` counts the matches. This and the following need feature level 16. */
+  total?: boolean | undefined;
   /** Exactly one vector, dense or sparse. */
   vector?: vicinal_v1_Vectors | undefined;
   /** Which vector column. Default: see `CollectionSpec.default_vector`. */
@@ -4510,7 +4739,7 @@ export type vicinal_v1_StagePlan = {
   found?: string | undefined;
   /** The names of its inputs. */
   inputs?: Array<string> | undefined;
-  /** `nearest`, `sparse`, `text`, `recommend`, `fuse`, `formula` or `diverse`. */
+  /** `nearest`, `sparse`, `text`, `recommend`, `fuse`, `formula`, `diverse`, `rerank` or `order`. */
   kind?: string | undefined;
   meanLength?: number | undefined;
   name?: string | undefined;
@@ -4649,6 +4878,14 @@ export type vicinal_v1_StatusResponse = {
   storeFailure?: string | undefined;
 };
 
+/** Words that make no hit alone, that `all_words` does not need, and that are not marked. */
+export type vicinal_v1_StopWords = {
+  /** The language whose usual stop words these are, such as `english`. Default: none. */
+  language?: string | undefined;
+  /** Further ones. */
+  words?: Array<string> | undefined;
+};
+
 /** String ids. */
 export type vicinal_v1_StringIds = {
   values?: Array<string> | undefined;
@@ -4657,6 +4894,19 @@ export type vicinal_v1_StringIds = {
 /** UTF-8, at most 4 MiB each. */
 export type vicinal_v1_StringValues = {
   values?: Array<string> | undefined;
+};
+
+/** Words or phrases that stand for each other. */
+export type vicinal_v1_Synonym = {
+  /** They find these too, but these do not find them. */
+  also?: Array<string> | undefined;
+  /** Each finds the others. */
+  words?: Array<string> | undefined;
+};
+
+/** All synonyms of a text index. */
+export type vicinal_v1_Synonyms = {
+  entries?: Array<vicinal_v1_Synonym> | undefined;
 };
 
 /** What a node works on at one moment. */
@@ -4684,17 +4934,19 @@ export type vicinal_v1_Text = {
   allWords?: boolean | undefined;
   /** Default: see `TextIndexes.default_text`. */
   index?: string | undefined;
+  /** The share of the different words that a row needs, 0 to 100, rounded down. The greater of this and `min_words` holds. It needs feature level 16. */
+  minPercent?: number | undefined;
   /** How many of the different words a row needs. More than there are means all. Default: 1. */
   minWords?: number | undefined;
   /** Whether a word at the very end of the text is a prefix, as while somebody types. Default: no. */
   prefix?: boolean | undefined;
   /** Only these rows are found, and only they count in the statistics. Default: all rows. */
   scope?: vicinal_v1_Filter | undefined;
-  /** Whether the text may have `"a phrase"`, `+must`, `-not` and `prefix*`. Default: no. */
+  /** Whether the text may have `"a phrase"`, `"a phrase"~2`, `+must`, `-not`, `prefix*`, `column:word`, `OR`, `AND`, `NOT` and brackets. Default: no. */
   syntax?: boolean | undefined;
   /** At most 64 KiB and 1,024 different words. No character is an error. */
   text?: string | undefined;
-  /** Whether a word of 5 letters may differ by one edit, and one of 9 letters by two. At most 128 such words. The words that one stands for count as one word. Default: no. */
+  /** Whether a word of 5 letters may differ by one edit, and one of 9 letters by two. At most 128 such words. The words that one stands for count as one word, and the typed one most. Default: no. */
   typos?: boolean | undefined;
 };
 
@@ -4705,9 +4957,9 @@ export type vicinal_v1_TextColumn = {
   weight?: number | undefined;
 };
 
-/** An index of the words in some columns. Only `k1` and `b` can change. */
+/** An index of the words in some columns. Only `k1`, `b`, `stop_words` and `synonyms` can change. */
 export type vicinal_v1_TextIndex = {
-  /** `fold` or `keep`, for Latin and Greek letters. Default: `fold`. */
+  /** `fold` or `keep`, for accents and other marks that people leave out. Default: `fold`. */
   accents?: string | undefined;
   /** BM25: how much a row's length counts, 0 to 1. Default: 0.75. */
   b?: number | undefined;
@@ -4721,8 +4973,13 @@ export type vicinal_v1_TextIndex = {
   name?: string | undefined;
   /** Whether phrases can be searched. Default: yes. */
   positions?: boolean | undefined;
-  /** `words`, or `code`, which also cuts `camelCase` and keeps `snake_case` whole. Default: `words`. */
+  /** `words`; `code`, which also cuts `camelCase` and keeps `snake_case` whole; or `products`, which finds `MT-1023` by its parts and as a whole. Default: `words`. */
   split?: string | undefined;
+  /** They apply to queries only, and have at most 256 KiB together. */
+  stopWords?: vicinal_v1_StopWords | undefined;
+  /** Up to 16 signs that count as letters, such as `+#`. This, `products` and the following need feature level 16. A declaration that leaves one of these three out keeps its value. */
+  symbols?: string | undefined;
+  synonyms?: vicinal_v1_Synonyms | undefined;
 };
 
 /** All text indexes of a collection. */
@@ -4903,6 +5160,8 @@ export type vicinal_v1_UpsertRequest = {
   /** Skip rows whose ids are new. Default: they are inserted. */
   existingOnly?: boolean | undefined;
   options?: vicinal_v1_WriteOptions | undefined;
+  /** The same write deletes the other rows that pass this filter, such as the old chunks of a document. No reader of a shard sees both. It does not go with the three fields above, and needs feature level 16. */
+  replace?: vicinal_v1_Filter | undefined;
   rows?: vicinal_v1_RowBatch | undefined;
   /** One for each row, from `GetResponse.versions`. A row is written only if it still has that version. The empty text expects that there is no row. It needs feature level 15. */
   versions?: Array<string> | undefined;
@@ -4910,6 +5169,8 @@ export type vicinal_v1_UpsertRequest = {
 
 export type vicinal_v1_UpsertResponse = {
   copies?: vicinal_v1_Copies | undefined;
+  /** With `replace`: the other rows that were deleted. */
+  deleted?: string | undefined;
   /** Rows that were new. */
   inserted?: string | undefined;
   /** Zero-based batch indexes of the rows skipped because of `condition`, `existing_only` or `versions`. */
