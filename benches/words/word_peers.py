@@ -50,8 +50,8 @@ class Tantivy:
             index.writer(2 << 30, 1),
         )
         for at, row in enumerate(rows):
-            values = {name: of[at] for name, of in facets.items()}
-            writer.add_document(tantivy.Document(text=row, **values))
+            own = {name: of[at] for name, of in facets.items()}
+            writer.add_document(tantivy.Document(text=row, **own))
         writer.commit()
         writer.wait_merging_threads()
         self.build_s = time.process_time() - time.thread_time() - start

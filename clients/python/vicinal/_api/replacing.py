@@ -51,7 +51,8 @@ async def write(
             )
             assert tenant is not None
             own = tenant | {"parameters": filter["parameters"] | tenant["parameters"]}
-            rows = {**rows, str(schema.shard_key): [key] * len(rows["id"])}
+            rows = dict(rows)
+            rows[str(schema.shard_key)] = [key] * len(rows["id"])
         with Meter(False, "", "rows") as meter:
             if not len(rows["id"]):
                 answer = await call_patiently(

@@ -25,13 +25,7 @@ impl Service {
         for rerank in
             inquiry.batch.queries.iter_mut().filter_map(reranker).filter(|of| !of.model.is_empty())
         {
-            let max = limits::QUERY_TEXT_BYTES_MAX;
-            if is_blank(&rerank.question) || rerank.question.len() > max || rerank.scored.is_some()
-            {
-                return Err(Error::invalid(format!(
-                    "a reranker with a model needs a question of 1 to {max} bytes, and no `scored`"
-                )));
-            }
+            check(rerank)?;
             models.push(
                 self.models.reranker(&std::mem::take(&mut rerank.model), object_of(collection))?,
             );
@@ -79,6 +73,16 @@ impl Service {
         found.batch.missing_rows.extend(missing);
         Ok(found)
     }
+}
+
+fn check(rerank: &v1::Rerank) -> Result<()> {
+    let max = limits::QUERY_TEXT_BYTES_MAX;
+    if is_blank(&rerank.question) || rerank.question.len() > max || rerank.scored.is_some() {
+        return Err(Error::invalid(format!(
+            "a reranker with a model needs a question of 1 to {max} bytes, and no `scored`"
+        )));
+    }
+    Ok(())
 }
 
 async fn scores_of(
