@@ -144,6 +144,19 @@ storage:
   # the process when a read fails. While a snapshot is taken it holds all of them a
   # second time.
   mmap: true
+  # How often this node reads all files of its shards again and checks them, as
+  # `vicinal verify -c` does. The time counts across restarts. 0: never.
+  verify_s: 604800
+
+# The past, from which `vicinal undo`, `undrop` and `clone --at` take their rows.
+history:
+  # How long deleted and replaced rows, and dropped collections and columns, stay on the
+  # disk. 0: not at all. At most ten years.
+  keep_s: 86400
+  # The most that they take on this node; the oldest go first. 0: they stay until less is
+  # free than four times storage.disk_reserve_bytes, or than a tenth of the free space and
+  # the past together.
+  bytes: 0
 
 # The store in which far collections keep their vectors, and the caches in front of it:
 # L1 in memory and L2 on SSD. Raft does not replicate far values: they are as safe as the store.

@@ -3,12 +3,13 @@
 use prost::Message as _;
 use std::path::Path;
 
-const PROTOS: [&str; 10] = [
+const PROTOS: [&str; 11] = [
     "vicinal/v1/access.proto",
     "vicinal/v1/admin.proto",
     "vicinal/v1/cluster.proto",
     "vicinal/v1/collections.proto",
     "vicinal/v1/filter.proto",
+    "vicinal/v1/history.proto",
     "vicinal/v1/rows.proto",
     "vicinal/v1/search.proto",
     "vicinal/v1/snapshots.proto",

@@ -16,6 +16,12 @@ const UNFROZEN: &str = "Vectors ColumnValues RowBatch InsertRequest UpsertReques
 /// The fields that are shared instead of copied.
 const BYTES: [&str; 2] = [".vicinal.v1.Vectors.packed", ".vicinal.v1.MultiVectors.packed"];
 
+/// What stays as it was released. The last two answers are `Copy`, which their later text is not.
+const RELEASED: &str = concat!(
+    include_str!("build/released.txt"),
+    "message DropCollectionResponse\nmessage DropColumnResponse\n"
+);
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Read at run time: another checkout that shares the target directory may have compiled this.
     let root = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("../../proto");
@@ -27,7 +33,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut descriptors = protox::compile(files, [&root])?;
     generate_unfrozen(descriptors.clone())?;
 
-    let released = Released::parse(include_str!("build/released.txt"));
+    let released = Released::parse(RELEASED);
     let mut config = Config::new();
     for file in &mut descriptors.file {
         for path in released.freeze(file) {

@@ -53,6 +53,9 @@ GOOD: dict[str, list[dict[str, Any]]] = {
     "Explain": [{"search": {**FILLED, "vector": VECTOR, "k": 3}}],
     **{call: [SPEC] for call in ("CreateCollection", "ApplyCollection")},
     **{call: [SPARE] for call in ("AddColumn", "DropColumn", "DropCollection")},
+    **{call: [FILLED] for call in ("DescribeHistory", "Erase", "VerifyCollection")},
+    "CloneCollection": [{**FILLED, "into": "copy"}, {**SPARE, "dropped": True}],
+    "Undo": [{**FILLED, "agoUs": "1000"}],
     "SetAlias": [{**FILLED, "alias": "other"}],
     **{
         call: [{"name": "other"}]

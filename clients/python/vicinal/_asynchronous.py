@@ -11,6 +11,7 @@ from ._api import (
     folders,
     models,
     monitoring,
+    past,
     reading,
     replacing,
     searching,
@@ -39,6 +40,11 @@ class AsyncCollection(CollectionHandle):
     drop_text_index = texts.drop_text_index
     flush = catalogue.flush
     warm = store.warm
+
+    undo = past.undo
+    clone = past.clone
+    erase = past.erase
+    verify = past.verify
 
     insert = writing.insert
     upsert = writing.upsert
@@ -140,6 +146,8 @@ class AsyncDatabase(DatabaseHandle):
     apply = catalogue.apply
     list = catalogue.list_collections
     drop = catalogue.drop
+    undrop = past.undrop
+    history = past.history
     rename = catalogue.rename
     aliases = catalogue.aliases
     set_alias = catalogue.set_alias

@@ -13,6 +13,7 @@ from ._api import (
     folders,
     models,
     monitoring,
+    past,
     reading,
     replacing,
     searching,
@@ -87,6 +88,11 @@ class Collection(CollectionHandle):
     drop_text_index = _blocking(texts.drop_text_index)
     flush = _blocking(catalogue.flush)
     warm = _blocking(store.warm)
+
+    undo = _blocking(past.undo)
+    clone = _blocking(past.clone)
+    erase = _blocking(past.erase)
+    verify = _blocking(past.verify)
 
     insert = _blocking(writing.insert)
     upsert = _blocking(writing.upsert)
@@ -210,6 +216,8 @@ class Database(DatabaseHandle):
     apply = _blocking(catalogue.apply)
     list = _blocking(catalogue.list_collections)
     drop = _blocking(catalogue.drop)
+    undrop = _blocking(past.undrop)
+    history = _blocking(past.history)
     rename = _blocking(catalogue.rename)
     aliases = _blocking(catalogue.aliases)
     set_alias = _blocking(catalogue.set_alias)

@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Callable, Mapping, Sequence
+from datetime import date, timedelta
 from typing import Any, Literal, NamedTuple, Protocol, TypeAlias, TypedDict
 
 Message: TypeAlias = dict[str, Any]
@@ -12,6 +13,8 @@ Balance: TypeAlias = Literal["least", "round_robin", "hash"]
 Tier: TypeAlias = Literal["near", "far"]
 Replication: TypeAlias = Literal["quorum", "sync", "async"]
 Key: TypeAlias = int | str
+Moment: TypeAlias = timedelta | date | str | int
+"""A time before now, also like "20min", or a time: in ISO 8601 or microseconds. No zone is UTC."""
 Fusion: TypeAlias = Literal["rrf", "min_max", "dbsf", "arctan"]
 Recommending: TypeAlias = Literal["average", "best", "sum"]
 FilePath: TypeAlias = str | os.PathLike[str]
@@ -156,6 +159,8 @@ class Count(int):
 
     copies: Copies | None = None
     """None if nothing was sent, or if the server is too old to tell."""
+    positions: Sequence[Message] = ()
+    """Its places in the shards' logs, by which `Collection.undo` finds it."""
 
     def __repr__(self) -> str:
         return f"{int(self)}{' (more are pending)' if self.copies and self.copies.pending else ''}"
@@ -179,6 +184,11 @@ class Written(NamedTuple):
     def pending(self) -> int:
         """With replication="async": rows that were acknowledged before they could be counted."""
         return getattr(self, "_pending", 0)
+
+    @property
+    def positions(self) -> Sequence[Message]:
+        """Its places in the shards' logs, by which `Collection.undo` finds it."""
+        return getattr(self, "_positions", ())
 
     def __repr__(self) -> str:
         first, more = self.skipped[:10], len(self.skipped) - 10

@@ -52,7 +52,7 @@ const HARMLESS =
   /\/(List|Describe|Get|Verify|Warm|Flush|Analyze|Embed|Explain|WhoAmI|Stats|Status|Route|RestartCheck|Windows|Slow|Findings)/;
 
 /** Calls that take as long as their work. */
-const LONG = /\/(Flush|Embed|Warm|Verify|Profile|DeleteSnapshot)/;
+const LONG = /\/(Flush|Embed|Warm|Verify|Profile|DeleteSnapshot|Clone|Undo|Erase)/;
 
 export class Channel {
   readonly transport: Transport;

@@ -1,7 +1,7 @@
 // The methods of a collection.
 
 import type { AnswerOf, Channel, Message, ReadOptions } from "./channel.js";
-import { type CountOptions, told } from "./copies.js";
+import { type CountOptions, told, type WriteOptions } from "./copies.js";
 import {
   addedColumn,
   type ScalarColumn,
@@ -12,8 +12,10 @@ import {
 import { type Embedded, type EmbedOptions, fill } from "./embedding.js";
 import { invalid, tolerating, VicinalError } from "./errors.js";
 import { indexer } from "./highlights.js";
+import { constant, filterMessage, type Moment, momentFields, type Undone } from "./history.js";
 import { load, type ModelColumn, type Plan, type Source, type Written } from "./loading.js";
 import { drawMap, type MapOptions, type Picture } from "./maps.js";
+import { parted } from "./names.js";
 import { deleteIds, exportPages, idList, type Rows, readRows } from "./reading.js";
 import { Remote } from "./remote.js";
 import {
@@ -25,7 +27,7 @@ import {
   searchBatch,
   sought,
 } from "./searching.js";
-import type { CallOptions, Optional } from "./settings.js";
+import type { CallOptions, Optional, Position } from "./settings.js";
 import { listTenants, type Tenant } from "./tenants.js";
 import {
   type Column,
@@ -49,7 +51,7 @@ import type { Calls, Routes } from "./wire.js";
 
 export type Description = Message<Routes["GET /v1/collections/{collection}"]["answer"]>;
 
-export type LoadOptions = CallOptions &
+export type LoadOptions = WriteOptions &
   Optional<{
     /** Is told after each batch how many rows are done. */
     progress: (rows: number) => void;
@@ -254,7 +256,7 @@ export class Collection<R extends object = Row> {
   async replace(
     filter: string,
     data: Iterable<RowInput<R>>,
-    options: CallOptions & Optional<{ parameters: Parameters }> = {},
+    options: WriteOptions & Optional<{ parameters: Parameters }> = {},
   ): Promise<Replaced> {
     const given = Array.from(data) as Record<string, unknown>[];
     if (given.length === 0) {
@@ -356,6 +358,42 @@ export class Collection<R extends object = Row> {
     checkId(key, "key");
     const answer = await this.#remote.send("drop_tenant", "write", {}, { ...options, key });
     return told(answer, onCopies).deleted;
+  }
+
+  /** Takes back the writes at some positions, or all since a moment. It is sent once. */
+  async undo(
+    writes: { positions: readonly Optional<Position>[] } | { since: Moment },
+    options: CallOptions & Filtered & Keyed & Optional<{ dryRun: boolean }> = {},
+  ): Promise<Undone> {
+    const [call, { filter, parameters, key, ...rest }] = parted(options);
+    const chosen =
+      "since" in writes ? momentFields("sinceUs", writes.since) : { positions: writes.positions };
+    const only = { filter: filterMessage({ filter, parameters }), key: constant(key) };
+    const request = { ...rest, ...chosen, ...only, collection: this.name };
+    const done = await this.#channel.call("History/Undo", request, call);
+    const counts = { restored: Number(done.restored), removed: Number(done.removed) };
+    return { ...counts, skipped: Number(done.skipped), positions: done.positions as Position[] };
+  }
+
+  /** Makes a writable copy, as the collection is or as it was `at` a moment. */
+  async clone(into: string, options: CallOptions & Optional<{ at: Moment }> = {}) {
+    const [call, { at, ...rest }] = parted(options);
+    const request = { ...rest, collection: this.name, into, ...momentFields("atUs", at) };
+    return this.#channel.call("History/CloneCollection", request, call);
+  }
+
+  /** Removes deleted rows and drops for good, or only the `dropped` collections of this name. */
+  erase(options: CallOptions & Keyed & Optional<{ dropped: boolean }> = {}) {
+    const [call, { key, ...rest }] = parted(options);
+    const request = { ...rest, collection: this.name, key: constant(key) };
+    return this.#channel.call("History/Erase", request, call);
+  }
+
+  /** Has every replica check its files and graphs. Returns those that have `problems`. */
+  async verify(options: CallOptions = {}) {
+    const request = { collection: this.name };
+    const { replicas } = await this.#channel.call("History/VerifyCollection", request, options);
+    return replicas.filter((it) => it.problems.length > 0);
   }
 
   /** Reads up to 16,384 rows by id, in the given order. Unknown ids are left out. */

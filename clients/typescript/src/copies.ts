@@ -1,6 +1,6 @@
 // How safe a write was when it was acknowledged.
 
-import type { CallOptions, Optional } from "./settings.js";
+import type { CallOptions, Optional, Position } from "./settings.js";
 
 /** It tells of the batch and the shard with the fewest copies. */
 export interface Copies {
@@ -11,8 +11,14 @@ export interface Copies {
   pending: boolean;
 }
 
+export type WriteOptions = CallOptions &
+  Optional<{
+    /** Is told the positions of each request, by which `undo` takes it back. */
+    onPositions: (positions: Position[]) => void;
+  }>;
+
 /** The options of a write that returns a number of rows. */
-export type CountOptions = CallOptions &
+export type CountOptions = WriteOptions &
   Optional<{
     /** Is told the copies of each request, unless the only copy has applied it. */
     onCopies: (copies: Copies) => void;

@@ -5,6 +5,7 @@ import { Collection } from "./collection.js";
 import { type Declaration, wireDeclaration } from "./declarations.js";
 import type { Model } from "./embedding.js";
 import { tolerating, VicinalError } from "./errors.js";
+import { type Moment, momentFields } from "./history.js";
 import { parted } from "./names.js";
 import type { CallOptions, ConnectOptions, Optional, Position } from "./settings.js";
 import type { Row } from "./values.js";
@@ -115,13 +116,28 @@ export class Database {
     return answer.collections.map((it) => it.name);
   }
 
-  /** Drops a collection with its rows and aliases. */
+  /** Drops a collection with its rows and aliases. `undrop` brings it back. */
   async drop(
     name: string,
     { missingOk, ...options }: CallOptions & Optional<{ missingOk: boolean }> = {},
   ): Promise<void> {
     const request = { method: "DELETE", path: this.#channel.path(name), effect: "write" } as const;
     await tolerating(missingOk && "not_found", this.#channel.send(request, options));
+  }
+
+  /** Brings back the latest drop of a name, or that with this `id`. That of a column needs `into`. */
+  async undrop(
+    name: string,
+    options: CallOptions & Optional<{ id: string | bigint; into: string; at: Moment }> = {},
+  ): Promise<Answer<"History/CloneCollection">> {
+    const [call, { id, at, ...rest }] = parted(options);
+    const request = { ...rest, collection: name, dropped: true, dropId: id };
+    return this.call("History/CloneCollection", { ...request, ...momentFields("atUs", at) }, call);
+  }
+
+  /** Returns the drops, and the reach and the large writes of one collection or of all. */
+  history(collection = "", options: CallOptions = {}): Promise<Answer<"History/DescribeHistory">> {
+    return this.call("History/DescribeHistory", { collection }, options);
   }
 
   /** Gives a collection another name. Its aliases follow. With `database` it moves there. */

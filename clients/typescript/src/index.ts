@@ -13,13 +13,14 @@ export type {
   Word,
 } from "./collection.js";
 export { Collection } from "./collection.js";
-export type { Copies, CountOptions } from "./copies.js";
+export type { Copies, CountOptions, WriteOptions } from "./copies.js";
 export type { Answer, Applied, Snapshot, SnapshotOptions, Streamed } from "./database.js";
 export { connect, Database } from "./database.js";
 export type { Declaration, ScalarColumn, TextIndex, VectorColumn } from "./declarations.js";
 export type { Embedded, EmbedOptions, Model } from "./embedding.js";
 export { type Code, VicinalError } from "./errors.js";
 export { type Highlight, marked } from "./highlights.js";
+export type { Moment, Undone } from "./history.js";
 export { LoadError, type Source, type Written } from "./loading.js";
 export type { MapOptions, Picture } from "./maps.js";
 export type { Rows } from "./reading.js";

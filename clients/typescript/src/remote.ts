@@ -1,18 +1,19 @@
 // The verbs of one collection, as typed requests.
 
 import type { AnswerOf, Channel, Only, ReadOptions, RequestOf, Verb } from "./channel.js";
+import type { WriteOptions } from "./copies.js";
 import { parted, type Snake, snake } from "./names.js";
-import type { CallOptions } from "./settings.js";
+import type { CallOptions, Position } from "./settings.js";
 import type { Effect, Request } from "./transport.js";
 import { checkId, type Keyed, type Parameters, wireParameters } from "./values.js";
 
 /** Options in camelCase, all of which a verb has. */
 type Fitting<Options, V extends Verb> = Options &
-  ([Exclude<keyof Snake<Omit<Options, keyof CallOptions>>, keyof RequestOf<V>>] extends [never]
+  ([Exclude<keyof Snake<Omit<Options, keyof WriteOptions>>, keyof RequestOf<V>>] extends [never]
     ? unknown
     : { unknownToThePath: Exclude<keyof Snake<Options>, keyof RequestOf<V>> });
 
-type Common = CallOptions & Keyed & { parameters?: Parameters | undefined };
+type Common = WriteOptions & Keyed & { parameters?: Parameters | undefined };
 
 export class Remote {
   constructor(
@@ -21,14 +22,16 @@ export class Remote {
   ) {}
 
   /** Sends `fields` as they are, and `options` with their keys in snake_case. */
-  send<V extends Verb, Fields extends object, Options extends Common>(
+  async send<V extends Verb, Fields extends object, Options extends Common>(
     verb: V,
     effect: Effect,
     fields: Only<Fields, RequestOf<V>>,
     options: Fitting<Options, V>,
   ): Promise<AnswerOf<V>> {
-    const [request, call] = this.request(verb, effect, fields, options);
-    return this.channel.send(request, call) as Promise<AnswerOf<V>>;
+    const { onPositions, ...rest } = options as Common;
+    const answer: unknown = await this.channel.send(...this.request(verb, effect, fields, rest));
+    onPositions?.((answer as { positions: Position[] }).positions);
+    return answer as AnswerOf<V>;
   }
 
   /** Like `send`, with the connection's consistency and session. */

@@ -1,10 +1,11 @@
 //! `vicinal doctor`, as far as it asks a server.
 
-use crate::watching::{Flags, print_silent, seconds, silent_json, time};
+use crate::watching::{Flags, print_silent, silent_json, time};
 use serde_json::{Value, json};
 use vicinal_client::proto::{Finding, FindingsRequest, FindingsResponse, Gain};
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
+use vicinal_terminal::flags::seconds;
 use vicinal_terminal::output;
 
 /// The letters of a line of text.

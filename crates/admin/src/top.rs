@@ -3,13 +3,14 @@
 mod json;
 mod tables;
 
-use crate::watching::{Flags, seconds};
+use crate::watching::Flags;
 use std::io::Write as _;
 use std::time::Duration;
 use vicinal_client::proto::WindowsRequest;
 use vicinal_filter::parse_timestamp;
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
+use vicinal_terminal::flags::seconds;
 use vicinal_terminal::output;
 
 /// Examples for the help.

@@ -21,21 +21,6 @@ pub(crate) struct Flags {
     pub(crate) json: bool,
 }
 
-/// Parses a length of time into seconds.
-pub(crate) fn seconds(text: &str) -> Result<u32, &'static str> {
-    let text = text.trim().to_ascii_lowercase();
-    let number = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
-    let factor = match &text[number.len()..] {
-        "s" | "sec" => 1,
-        "m" | "min" => 60,
-        "h" => 3_600,
-        "d" => 86_400,
-        _ => 0,
-    };
-    let seconds = number.trim().parse().ok().and_then(|number: u32| number.checked_mul(factor));
-    seconds.filter(|seconds| *seconds > 0).ok_or("write a whole number of s, min, h or d: 10min")
-}
-
 /// Microseconds in the unit that suits them.
 pub(crate) fn time(us: f64) -> String {
     match us {
@@ -66,20 +51,4 @@ pub(crate) fn print_silent(silent: &[SilentNode]) {
 
 pub(crate) fn silent_json(silent: &[SilentNode]) -> Value {
     silent.iter().map(|of| json!({ "node_id": of.node_id, "reason": of.reason })).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_span_is_read_as_people_type_it() {
-        assert_eq!(
-            ["90s", "10 Min", "5m", "1H", "1d"].map(seconds),
-            [90, 600, 300, 3_600, 86_400].map(Ok)
-        );
-        for wrong in ["10", "0s", "1.5h", "-1s", "h", "99999d"] {
-            assert!(seconds(wrong).is_err(), "{wrong}");
-        }
-    }
 }

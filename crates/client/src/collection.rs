@@ -417,16 +417,7 @@ impl Collection {
     /// `NOT_FOUND` if it is not there; `INVALID_ARGUMENT` for a column of a text index, and if
     /// nothing would be left to search by.
     pub async fn drop_column(&self, column: &str) -> Result<()> {
-        let message = proto::DropColumnRequest {
-            database: self.client.database(),
-            collection: self.name.clone(),
-            column: column.to_owned(),
-            options: self.client.write_options(),
-        };
-        let send =
-            |link: Link, request| async move { link.collections().drop_column(request).await };
-        self.client.call(message, send).await?;
-        Ok(())
+        self.drop_column_kept(column).await.map(drop)
     }
 
     /// Returns the collection's declaration and the state of its segments and indexes.
@@ -470,19 +461,11 @@ impl Collection {
         self.client.call(message, send).await
     }
 
-    /// Drops the collection with its rows, files and aliases.
+    /// Drops the collection with its rows and aliases. [`undrop`](Self::undrop) brings it back.
     ///
     /// # Errors
     /// `NOT_FOUND` if there is no collection of that name.
     pub async fn drop_collection(&self) -> Result<()> {
-        let message = proto::DropCollectionRequest {
-            database: self.client.database(),
-            collection: self.name.clone(),
-            options: self.client.write_options(),
-        };
-        let send =
-            |link: Link, request| async move { link.collections().drop_collection(request).await };
-        self.client.call(message, send).await?;
-        Ok(())
+        self.drop_collection_kept().await.map(drop)
     }
 }

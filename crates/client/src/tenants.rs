@@ -32,7 +32,7 @@ pub struct Tenant {
 
 /// The value of a shard key, as a request takes it: a string, an integer or a [`TenantKey`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeyValue(TenantKey);
+pub struct KeyValue(pub(crate) TenantKey);
 
 /// A tenant in a list.
 #[derive(Clone, Debug, PartialEq, Eq)]

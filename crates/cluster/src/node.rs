@@ -237,6 +237,12 @@ impl<S: StateMachine> Node<S> {
         self.inner.inbox.push(Command::Shorten { kept });
     }
 
+    /// Removes all purged entries from the disk, if the `awaited` groups are purged up to these indexes.
+    /// `done` hears whether they are. It is dropped if the node stops or has failed.
+    pub fn erase_purged(&self, awaited: Vec<(GroupId, u64)>, done: inbox::Erased) {
+        self.inner.inbox.push(Command::ErasePurged { awaited, done });
+    }
+
     /// Lets the [paused](StateMachine::is_waiting) groups try again now, instead of at the next tick.
     pub fn resume(&self) {
         self.inner.queue.resume();

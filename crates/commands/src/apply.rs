@@ -1,11 +1,12 @@
 //! `vicinal apply`.
 
+use crate::undrop::offer_columns;
 use serde_json::json;
 use std::path::PathBuf;
 use vicinal_client::Apply;
 use vicinal_client::proto::{ApplyCollectionResponse, Change};
 use vicinal_terminal::collection_file::CollectionFile;
-use vicinal_terminal::connection::{Connection, block_on};
+use vicinal_terminal::connection::{Connection, Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_terminal::{indexing, scaling};
@@ -32,7 +33,7 @@ pub struct Args {
     #[arg(long)]
     dry_run: bool,
 
-    /// Drop columns that are missing from the file. This deletes their values.
+    /// Drop columns that are missing from the file. `vicinal undrop` brings them back in a copy.
     #[arg(long)]
     drop_columns: bool,
 
@@ -64,11 +65,21 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             (false, true) => Apply::DroppingColumns,
             (false, false) => Apply::Now,
         };
+        let is_dropping = apply == Apply::DroppingColumns && !args.json;
+        let earlier = if is_dropping { latest_drop(&client, &file.collection).await } else { None };
         let applied = client.apply(spec, apply).await?;
         if args.json {
             print_json(args, &file.collection, &applied)?;
         } else {
             print_table(args, &file.collection, &applied)?;
+        }
+        if is_dropping
+            && let Some(id) = latest_drop(&client, &file.collection).await
+            && Some(id) != earlier
+        {
+            let mut connection = args.connection.clone();
+            connection.database = file.database.clone().or(connection.database);
+            offer_columns(&Target { connection, collection: file.collection.clone() }, id);
         }
         let waits = args.wait || (output::is_terminal() && !args.no_wait);
         if !args.dry_run && !applied.created && (args.wait || waits && splits(&applied)) {
@@ -92,6 +103,11 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         }
         Ok(())
     })
+}
+
+/// The answer of an apply names no drop. An older server has no history, which is no failure here.
+async fn latest_drop(client: &vicinal_client::Client, name: &str) -> Option<u64> {
+    Some(client.history(Some(name)).await.ok()?.drops.first()?.id)
 }
 
 /// Whether a collection is far, or has far segments.

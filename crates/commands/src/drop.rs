@@ -1,22 +1,35 @@
 //! `vicinal drop`.
 
-use std::io::IsTerminal as _;
+use crate::confirmation::confirmed;
+use crate::{erase, undrop};
 use vicinal_client::Code;
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
-use vicinal_terminal::output;
+use vicinal_terminal::output::{self, Form};
 
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
 Examples:
   vicinal drop -c words
-  vicinal drop -c words --yes        do not ask";
+  vicinal drop -c words --yes        do not ask
+  vicinal drop -c words --column gloss
+  vicinal drop -c words --erase      for good
+
+`vicinal undrop` brings it back within `history.keep_s`, by default a day.";
 
 /// The arguments of `vicinal drop`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(flatten)]
     target: Target,
+
+    /// Drop only this column.
+    #[arg(long, value_name = "NAME")]
+    column: Option<String>,
+
+    /// Then erase it for good, with the past and the earlier drops of this collection's name.
+    #[arg(long)]
+    erase: bool,
 
     /// Do not ask for confirmation.
     #[arg(long, short = 'y')]
@@ -34,25 +47,42 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             // It can be dropped, however damaged it is.
             Err(_) => "all".to_owned(),
         };
-        if !args.yes && !confirmed(&name, &rows)? {
+        let what = match &args.column {
+            Some(column) => format!("column `{column}` of `{name}`"),
+            None => format!("`{name}` with {rows} rows"),
+        };
+        let more = if args.erase { ", and erase the collection's past for good" } else { "" };
+        if !args.yes && !confirmed(&format!("drop {what}{more}"), &name)? {
             output::note("nothing was dropped");
             return Ok(());
         }
-        collection.drop_collection().await?;
-        output::note(format_args!("dropped `{name}` with {rows} rows"));
+        let kept = match &args.column {
+            Some(column) => output::spinning("dropping", collection.drop_column_kept(column)).await,
+            None => output::spinning("dropping", collection.drop_collection_kept()).await,
+        }?;
+        output::note(format_args!("dropped {what}"));
+        if args.erase {
+            let (erased, flags) = match args.column {
+                Some(_) => (output::spinning("erasing", collection.erase()).await, "-y"),
+                None => {
+                    (output::spinning("erasing", collection.erase_dropped()).await, "--dropped")
+                }
+            };
+            let again = args.target.command("erase", flags);
+            let failed = |error| Failure::new(format!("not erased: {error}; to go on: {again}"));
+            return erase::print(&erased.map_err(failed)?, Form::Text);
+        }
+        if !kept.not_kept.is_empty() {
+            output::note(format_args!("warning: {}", kept.not_kept));
+        }
+        match kept.drop_id {
+            0 => output::note("nothing was kept, so it cannot be brought back"),
+            id if args.column.is_some() => undrop::offer_columns(&args.target, id),
+            id => {
+                let command = args.target.command("undrop", &format!("--id {id}"));
+                output::note(format_args!("to take it back: {command}"));
+            }
+        }
         Ok(())
     })
-}
-
-/// Asks the user at the terminal for confirmation.
-pub(crate) fn confirmed(name: &str, rows: &str) -> Result<bool, Failure> {
-    let input = std::io::stdin();
-    if !input.is_terminal() {
-        return Err(Failure::new(format!("nobody can confirm that `{name}` shall go; add --yes")));
-    }
-    output::note(format_args!("drop `{name}` with its {rows} rows for good? Type its name:"));
-    let mut answer = String::new();
-    let read = input.read_line(&mut answer);
-    read.map_err(|error| Failure::new(format!("cannot read the answer: {error}")))?;
-    Ok(answer.trim() == name)
 }

@@ -1,6 +1,6 @@
 //! `vicinal tenants`.
 
-use crate::drop::confirmed;
+use crate::confirmation::confirmed;
 use crate::reading::{ReadArgs, print_missing};
 use serde_json::json;
 use std::cmp::Reverse;
@@ -126,7 +126,7 @@ async fn drop_tenant(args: &Args, collection: &Collection, text: &str) -> Result
     let tenant = Keyed::parse(text, &collection.describe().await?)?;
     if !args.yes {
         let rows = output::count(collection.count_where(tenant.filter()).await?);
-        if !confirmed(text, &rows)? {
+        if !confirmed(&format!("drop tenant `{text}` with {rows} rows"), text)? {
             output::note("nothing was dropped");
             return Ok(());
         }
@@ -140,5 +140,6 @@ async fn drop_tenant(args: &Args, collection: &Collection, text: &str) -> Result
     }
     let done = written_text("deleted", answer.deleted, answer.copies);
     output::note(format_args!("tenant `{text}`: {done}"));
+    crate::undo::offer(&args.target, &answer.positions, answer.deleted, answer.copies);
     Ok(())
 }

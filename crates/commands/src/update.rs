@@ -103,6 +103,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         for id in missing {
             output::note(format_args!("there is no row {id}{passing}"));
         }
+        crate::undo::offer(&args.target, &answer.positions, answer.updated, answer.copies);
         Ok(())
     })
 }

@@ -22,9 +22,9 @@ mod yaml;
 pub use settings::{
     AuditConfig, AuditUse, AuthConfig, AuthRequired, Balance, CacheConfig, ClientCertificates,
     ClusterConfig, Config, ConfigError, DoctorConfig, FlushConfig, GRPC_PORT, GpuConfig, GpuUse,
-    HttpConfig, JwtConfig, LimitsConfig, Loaded, LogConfig, LogFormat, McpConfig, MemoryConfig,
-    MetricsConfig, MilvusConfig, ModelConfig, ProfilesConfig, RaftConfig, SearchConfig,
-    ServerConfig, SlowConfig, SnapshotsConfig, StorageConfig, TieringConfig, TlsConfig,
-    TraceCompression, TraceHeaders, TracesConfig, duration_ms, shown_url, with_port,
+    HistoryConfig, HttpConfig, JwtConfig, LimitsConfig, Loaded, LogConfig, LogFormat, McpConfig,
+    MemoryConfig, MetricsConfig, MilvusConfig, ModelConfig, ProfilesConfig, RaftConfig,
+    SearchConfig, ServerConfig, SlowConfig, SnapshotsConfig, StorageConfig, TieringConfig,
+    TlsConfig, TraceCompression, TraceHeaders, TracesConfig, duration_ms, shown_url, with_port,
 };
 pub use yaml::{parse_yaml, yaml_text};

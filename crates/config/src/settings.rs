@@ -58,6 +58,8 @@ pub struct Config {
     pub audit: AuditConfig,
     /// Where data is kept, and the log.
     pub storage: StorageConfig,
+    /// How long deleted rows and drops can be taken back.
+    pub history: HistoryConfig,
     /// The store of far collections, and its caches.
     pub tiering: TieringConfig,
     /// The search pool.
@@ -156,6 +158,18 @@ pub struct StorageConfig {
     pub limit_bytes: u64,
     /// Whether segment and index files are mapped. Otherwise they are read in full.
     pub mmap: bool,
+    /// How often the node checks all files of its shards; 0: never.
+    pub verify_s: u64,
+}
+
+/// How long deleted rows and drops can be taken back.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct HistoryConfig {
+    /// How long deleted rows and drops stay; 0: not at all.
+    pub keep_s: u64,
+    /// The most that they take on this node; 0: until the disk runs short.
+    pub bytes: u64,
 }
 
 /// The search pool.
@@ -314,7 +328,14 @@ impl Default for StorageConfig {
             disk_reserve_bytes: 512 * 1024 * 1024,
             limit_bytes: 0,
             mmap: true,
+            verify_s: 7 * 24 * 60 * 60,
         }
+    }
+}
+
+impl Default for HistoryConfig {
+    fn default() -> Self {
+        Self { keep_s: 24 * 60 * 60, bytes: 0 }
     }
 }
 

@@ -9,6 +9,7 @@ pub(crate) mod columns;
 mod databases;
 mod declarations;
 mod descriptions;
+pub(crate) mod history;
 mod ids;
 pub(crate) mod levels;
 mod maps;

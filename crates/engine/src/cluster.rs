@@ -25,6 +25,7 @@ pub(crate) use keeper::Keeper;
 pub(crate) use leading::Applied;
 pub(crate) use splitter::{Outdated, start_splitter};
 pub(crate) use store::{Answers, LostRows, unanimous};
+pub(crate) use sweeps::names_of;
 
 use crate::catalogue::{Catalogue, CatalogueCommand, Group};
 use crate::options::EngineOptions;
@@ -44,9 +45,9 @@ const PATIENCE_ELECTIONS: u32 = 8;
 
 pub(crate) struct Cluster {
     pub(crate) peers: Arc<Peers>,
-    catalogue: Arc<Catalogue>,
-    node: Node<Group>,
-    background: Arc<Background>,
+    pub(crate) catalogue: Arc<Catalogue>,
+    pub(crate) node: Node<Group>,
+    pub(crate) background: Arc<Background>,
     clock: Arc<dyn Clock>,
     /// Gives all commands of this node their times.
     pub(crate) times: Arc<CommandClock>,

@@ -4,6 +4,7 @@ mod by_hand;
 
 pub use by_hand::EngineThread;
 
+use crate::branches::Branches;
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::cluster::{Cluster, Keeper, start_splitter};
 use crate::options::EngineOptions;
@@ -52,6 +53,8 @@ struct Inner {
     splitter: Periodic,
     upkeep: Arc<Upkeep>,
 
+    /// They empty the caches of other parts of the process. Rank: a leaf.
+    erasers: parking_lot::Mutex<Vec<Box<dyn Fn() + Send>>>,
     is_closed: AtomicBool,
     _lock: DirLock,
 }
@@ -95,17 +98,8 @@ impl Engine {
         let cluster =
             Cluster::new(&options, Arc::clone(&catalogue), node.clone(), Arc::clone(&background));
         let cluster = Arc::new(cluster);
-        let tended = Arc::clone(&cluster);
-        let upkeep = Arc::new(Upkeep {
-            tend_store: Box::new(move || tended.tend_store()),
-            catalogue: Arc::clone(&catalogue),
-            node: node.clone(),
-            resources: Arc::clone(&resources),
-            background: Arc::clone(&background),
-
-            times: Arc::clone(&cluster.times),
-            long_past: LongPast::new(Arc::clone(&clock)),
-        });
+        let upkeep = upkeep_of(&options, &cluster, &resources)
+            .inspect_err(|_| stop(&catalogue, &node, &background))?;
         let (ticker, splitter, keeper) = replay(&node, &catalogue, (&background, threads))
             .and_then(|()| start_rounds(&upkeep, &cluster, &options, threads))
             .inspect_err(|_| stop(&catalogue, &node, &background))?;
@@ -123,6 +117,7 @@ impl Engine {
             ticker,
             splitter,
             upkeep,
+            erasers: Default::default(),
             is_closed: AtomicBool::new(false),
             _lock: lock,
         };
@@ -162,6 +157,19 @@ impl Engine {
     /// Counts all otherwise uncounted memory of the process against this engine's budget.
     pub fn count_process_memory(&self, bytes: impl Fn() -> u64 + Send + Sync + 'static) {
         self.inner.background.budget().set_process(Box::new(bytes));
+    }
+
+    /// Has a cache of another part of the process emptied whenever rows are [erased](Self::erase).
+    pub fn on_erase(&self, empty: impl Fn() + Send + 'static) {
+        self.inner.erasers.lock().push(Box::new(empty));
+    }
+
+    pub(crate) fn erase_other_caches(&self) {
+        self.inner.erasers.lock().iter().for_each(|empty| empty());
+    }
+
+    pub(crate) fn branches(&self) -> &Branches {
+        &self.inner.upkeep.branches
     }
 
     pub(crate) fn options(&self) -> &EngineOptions {
@@ -273,6 +281,24 @@ impl Drop for Inner {
     fn drop(&mut self) {
         self.close();
     }
+}
+
+fn upkeep_of(
+    options: &EngineOptions,
+    cluster: &Arc<Cluster>,
+    resources: &Arc<Resources>,
+) -> Result<Arc<Upkeep>> {
+    let tended = Arc::clone(cluster);
+    Ok(Arc::new(Upkeep {
+        tend_store: Box::new(move || tended.tend_store()),
+        catalogue: Arc::clone(&cluster.catalogue),
+        node: cluster.node.clone(),
+        resources: Arc::clone(resources),
+        background: Arc::clone(&cluster.background),
+        times: Arc::clone(&cluster.times),
+        long_past: LongPast::new(Arc::clone(&options.clock)),
+        branches: Branches::open(options, cluster.background.tiers())?,
+    }))
 }
 
 /// Starts the ticker, the splitter and, with a peer port, the keeper.

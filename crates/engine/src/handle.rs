@@ -60,7 +60,7 @@ impl Engine {
         names.list(database).into_iter().map(|live| self.handle_of(live)).collect()
     }
 
-    fn handle_of(&self, live: &LiveCollection) -> CollectionHandle {
+    pub(crate) fn handle_of(&self, live: &LiveCollection) -> CollectionHandle {
         CollectionHandle {
             engine: self.clone(),
             info: Arc::clone(&live.info),

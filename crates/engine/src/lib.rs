@@ -41,6 +41,7 @@
 //! ```
 
 mod admin;
+mod branches;
 mod catalogue;
 mod cluster;
 mod engine;
@@ -65,6 +66,10 @@ pub use admin::cluster_status::{
     Shortage,
 };
 pub use admin::columns::ColumnChange;
+pub use admin::history::{
+    Cloned, Drops, Erased, Erasure, History, HistoryFigures, Kept, KeptDrop, PastWrite, Slip, Undo,
+    UndoOutcome, VerifiedReplica,
+};
 pub use admin::levels::Level;
 pub use admin::restarts::Obstacle;
 pub use admin::snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
@@ -79,7 +84,7 @@ pub use offline::forking::fork;
 pub use offline::recovery::{Fate, GroupRecovery, Recovery, ReplicaSurvey, Survey};
 pub use offline::signs::evidence_of;
 pub use offline::verify::{Verification, give_up_damaged, verify};
-pub use options::{Compaction, EngineOptions};
+pub use options::{Compaction, EngineOptions, HistoryOptions};
 pub use paging::marks::MergedPage;
 pub use peers::{
     Applicant, BrokenLink, CallLane, Calls, ClusterOptions, Contact, KnownNode, LinkFault,

@@ -85,6 +85,10 @@ pub struct EngineOptions {
     pub log_cache_bytes: usize,
     /// Writes are refused while the data directory's disk has fewer free bytes than this.
     pub disk_reserve_bytes: u64,
+    /// How long deleted rows and drops stay.
+    pub history: HistoryOptions,
+    /// How often the node checks the files of each shard; zero: never.
+    pub verify_every: Duration,
     /// How much memory may be used.
     pub memory: MemoryOptions,
     /// The store and its caches.
@@ -101,6 +105,15 @@ pub struct EngineOptions {
     pub entropy: [u8; 16],
     /// The ways to other nodes. Without them the node stays alone.
     pub cluster: Option<ClusterOptions>,
+}
+
+/// The limits of the past and of drops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HistoryOptions {
+    /// How long they stay; zero: not at all.
+    pub keep: Duration,
+    /// Their most on this node; 0: as many as the disk can spare.
+    pub bytes: u64,
 }
 
 /// When sealed segments are merged.
@@ -144,6 +157,8 @@ impl EngineOptions {
             log_max_bytes: 1024 * 1024 * 1024,
             log_cache_bytes: 32 * 1024 * 1024,
             disk_reserve_bytes: 512 * 1024 * 1024,
+            history: HistoryOptions { keep: Duration::from_secs(86_400), bytes: 0 },
+            verify_every: Duration::from_secs(7 * 86_400),
             memory: MemoryOptions::default(),
             tiering: TierOptions::default(),
             prepare_far_thread: || (),

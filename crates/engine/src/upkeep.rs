@@ -1,12 +1,15 @@
 //! The periodic care of a node: counting its memory, and making room when memory or disk run low.
 
 mod expiry;
+mod past;
 pub(crate) mod periodic;
 mod ticker;
+mod verifying;
 
 pub(crate) use expiry::{LongPast, purge_command};
 pub(crate) use ticker::start_ticker;
 
+use crate::branches::Branches;
 use crate::catalogue::{Catalogue, Group, LiveCollection};
 use crate::resources::Resources;
 use crate::resources::quotas::Holding;
@@ -34,6 +37,7 @@ pub(crate) struct Upkeep {
 
     pub(crate) times: Arc<CommandClock>,
     pub(crate) long_past: LongPast,
+    pub(crate) branches: Branches,
     /// Starts the warm-ups and sweeps that are due.
     pub(crate) tend_store: Box<dyn Fn() + Send + Sync>,
 }

@@ -11,6 +11,7 @@ import { Health } from "./pages/health.js";
 import { Indexes } from "./pages/indexes.js";
 import { MapPage } from "./pages/map.js";
 import { Overview } from "./pages/overview.js";
+import { Past } from "./pages/past.js";
 import { Playground } from "./pages/playground.js";
 import { SignIn } from "./pages/sign-in.js";
 import { Tenants } from "./pages/tenants.js";
@@ -26,6 +27,7 @@ const PAGES = [
   { title: "Map", key: "m", view: MapPage, group: "Collection", icon: "M3 5l5-2 4 2 5-2v12l-5 2-4-2-5 2zM8 3v12M12 5v12" },
   { title: "Indexes", key: "i", view: Indexes, group: "Collection", icon: "M10 3l7 4-7 4-7-4zM3 10.5l7 4 7-4M3 14l7 4 7-4" },
   { title: "Tenants", key: "n", view: Tenants, group: "Collection", icon: "M3 17V7h6v10M9 17V3h8v14M2 17h16M12 7h2M12 11h2" },
+  { title: "History", key: "y", view: Past, group: "Server", icon: "M3 10a7 7 0 102-5L3 7M3 3v4h4M10 6v4l3 2" },
   { title: "Topology", key: "t", view: Topology, group: "Server", isForAdmins: true, icon: "M8 3h4v4H8zM2 13h4v4H2zM14 13h4v4h-4zM10 7v3M4 13v-3h12v3" },
   { title: "Health", key: "h", view: Health, group: "Server", isForAdmins: true, icon: "M2 10h4l2-6 4 12 2-6h4" },
   { title: "Access", key: "a", view: Access, group: "Server", icon: "M4 9h12v8H4zM7 9V6a3 3 0 016 0v3" },

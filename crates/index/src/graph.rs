@@ -6,4 +6,5 @@ pub(crate) mod codes;
 pub(crate) mod inlined;
 pub(crate) mod layered;
 pub(crate) mod paged;
+pub(crate) mod reach;
 pub(crate) mod rows;

@@ -19,7 +19,7 @@ use crate::scratch::Kinds;
 use crate::search::{Found, KnownRows, Search, Target};
 use crate::{Former, IndexError, Known, OnDisk, Scratch, SearchError, Vectors};
 use bytes::Bytes;
-use vicinal_types::{Bitmap, Cancel, Error, IndexKind};
+use vicinal_types::{Bitmap, Cancel, Error, IndexKind, Stopped};
 
 pub use vicinal_types::IndexParams;
 
@@ -161,6 +161,27 @@ impl Index {
     /// Whether it is a graph with lists for filters that some percent of the rows pass.
     pub fn has_lists(&self) -> bool {
         matches!(self.inner(), Self::Graph(graph) if graph.has_lists())
+    }
+
+    /// The rows that no walk from the root can reach, if it is a graph of ours. A build leaves none.
+    ///
+    /// # Errors
+    /// Those of `rest`, which is called between short steps.
+    pub fn unreachable_rows(
+        &self,
+        rest: &mut dyn FnMut() -> Result<(), Stopped>,
+    ) -> Result<Bitmap, Stopped> {
+        match self {
+            Self::Graph(graph) => graph.unreachable_rows(rest),
+            Self::Hnsw(graph) => graph.unreachable_rows(rest),
+            Self::Paged(graph) => graph.unreachable_rows(rest),
+            Self::Truncated(of) => of.inner.unreachable_rows(rest),
+            Self::Flat(_)
+            | Self::FlatCoded(_)
+            | Self::Ivf(_)
+            | Self::HnswRs(_)
+            | Self::Faiss(_) => Ok(Bitmap::new(0)),
+        }
     }
 
     /// Prepares a set of rows for faster searches, if this index can. Takes as long as a few

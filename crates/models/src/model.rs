@@ -160,6 +160,13 @@ impl Model {
         &self.config
     }
 
+    pub(crate) fn forget_vectors(&self) {
+        for cache in [&self.cache, &self.paid] {
+            cache.invalidate_all();
+            cache.run_pending_tasks();
+        }
+    }
+
     pub(crate) fn cache_bytes(&self) -> u64 {
         self.paid.run_pending_tasks();
         self.cache.weighted_size() + self.paid.weighted_size()

@@ -129,4 +129,9 @@ impl Models {
         let waiting = EMBEDDED_BYTES_WAITING_MAX - self.room.available_permits();
         waiting as u64 + self.by_name.values().map(|model| model.cache_bytes()).sum::<u64>()
     }
+
+    /// Empties the caches of all models.
+    pub fn forget_vectors(&self) {
+        self.by_name.values().for_each(|model| model.forget_vectors());
+    }
 }

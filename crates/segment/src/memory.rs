@@ -82,7 +82,9 @@ pub struct MemorySegment {
     pub copied_bytes: u64,
     /// The column sizes of all rows.
     pub sizes: ColumnSizes,
-    /// Deletions since the segment was frozen. Rows deleted earlier are not sealed at all.
+    /// Deletions before it was frozen. These rows are not sealed, and go to the past.
+    pub early_tombstones: Vec<Tombstone>,
+    /// Deletions since.
     pub late_tombstones: Vec<Tombstone>,
 }
 
@@ -193,6 +195,7 @@ impl MemorySegment {
             command_bytes: 0,
             copied_bytes: 0,
             sizes: ColumnSizes::default(),
+            early_tombstones: Vec::new(),
             late_tombstones: Vec::new(),
         }
     }
@@ -236,6 +239,8 @@ impl MemorySegment {
         view.deleted_count += 1;
         if self.frozen_at.is_some() {
             self.late_tombstones.push(Tombstone { row, version });
+        } else {
+            self.early_tombstones.push(Tombstone { row, version });
         }
     }
 

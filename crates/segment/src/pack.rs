@@ -127,6 +127,11 @@ impl FarColumns {
         sizes.fold((0, 0), |(count, sum), bytes| (count + 1, sum + bytes))
     }
 
+    /// The position of a row in the order in which the values are stored.
+    pub fn position_of(&self, row: u32) -> u32 {
+        self.order.places[row as usize]
+    }
+
     /// The row at a position of the order in which most values are stored.
     pub fn stored_row(&self, position: u32) -> u32 {
         self.order.row_at(self.order.first + position)

@@ -4,7 +4,7 @@ use crate::{gpu, tiers};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_config::{Config, ConfigError};
-use vicinal_engine::{Compaction, EngineOptions, MemoryOptions};
+use vicinal_engine::{Compaction, EngineOptions, HistoryOptions, MemoryOptions};
 use vicinal_storage::{Disk, FileDisk, SpareDisk, WholeFileDisk};
 use vicinal_types::Clock;
 
@@ -60,6 +60,9 @@ pub(crate) fn engine_options(
     options.scratch.buffers = config.search.scratch_buffers;
     options.log_cache_bytes = config.storage.log_cache_bytes;
     options.disk_reserve_bytes = config.storage.disk_reserve_bytes;
+    options.verify_every = Duration::from_secs(config.storage.verify_s);
+    let keep = Duration::from_secs(config.history.keep_s);
+    options.history = HistoryOptions { keep, bytes: config.history.bytes };
     options.answer_bytes_max = config.limits.message_bytes;
     options.memory = memory(config);
     options.quotas = config.quotas.clone();

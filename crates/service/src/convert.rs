@@ -12,6 +12,7 @@ mod digest;
 mod examples;
 mod explain;
 mod filter;
+mod history;
 mod hits;
 mod inquiry;
 mod models;
@@ -50,6 +51,9 @@ pub(crate) use collections::{
 pub(crate) use digest::{Digest, bind_id};
 pub(crate) use explain::explanation_out;
 pub use filter::filter_in;
+pub(crate) use history::{
+    drop_out, history_out, micros_out, moment_in, undo_in, verified_replica_out,
+};
 pub(crate) use hits::{found_out, part_hits_in, recall_in, recall_out};
 pub(crate) use inquiry::{Found, Inquiry};
 pub(crate) use multi::new_multi_column_in;

@@ -10,6 +10,7 @@ mod declared;
 mod doctor;
 mod export;
 mod gauges;
+mod history;
 mod ids;
 mod maps;
 mod models;
@@ -65,6 +66,7 @@ pub struct Service {
     /// Maximum bytes per second for each snapshot job; 0 for no limit.
     snapshot_rate: u64,
     store_reads: StoreReads,
+    history_calls: history::HistoryCalls,
     maps: RunningMaps,
     profiles: Profiles,
     monitor: Arc<Monitor>,
@@ -111,7 +113,8 @@ impl Service {
             started,
         } = parts;
         if !config.models.is_empty() {
-            let models = models.clone();
+            let (models, erased) = (models.clone(), models.clone());
+            engine.on_erase(move || erased.forget_vectors());
             engine.count_memory("vectors from models", move || models.bytes());
         }
         let (stores, storage) = (config.snapshots.clone(), &config.storage);
@@ -142,6 +145,7 @@ impl Service {
             snapshots,
             snapshot_rate: config.snapshots.bytes_per_second,
             store_reads: StoreReads::default(),
+            history_calls: Default::default(),
             maps: RunningMaps::default(),
             ids: IdBlock::default(),
             models,

@@ -53,6 +53,8 @@ impl Local {
     pub(crate) fn new(config: &Config, engine: Engine, clock: Arc<dyn Clock>) -> Self {
         let cache = ResultCache::new(config.cache.result_bytes);
         if let Some(cache) = cache.clone() {
+            let erased = cache.clone();
+            engine.on_erase(move || erased.clear());
             engine.count_memory("result cache", move || cache.bytes());
         }
         Self {

@@ -1,6 +1,7 @@
 //! The workers and budgets of background work: flushes, index builds and merges.
 
 use crate::build_meter::BuildMeter;
+use crate::checks::Checks;
 use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
 use crate::transfers::{self, Transfers};
@@ -24,6 +25,9 @@ const SIDE_BUILDS: usize = 3;
 /// Jobs that wait for the store at once. A warm-up and a sweep leave the rest to updates.
 const STORE_THREADS: usize = 16;
 
+/// The same workers on a node without a store. Checks of files take long, and must leave one to a drop.
+const HISTORY_THREADS: usize = 4;
+
 /// The kinds of background jobs. Each has workers of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JobKind {
@@ -41,7 +45,8 @@ pub enum JobKind {
     ScalarBuild,
     /// Fetches files from other nodes, answers their requests, or makes and stages a seed.
     Transfer,
-    /// Waits for the store: fetches far values for an update, warms the caches, or sweeps.
+    /// Waits for the store: fetches far values for an update, warms the caches, or sweeps. It also checks files,
+    /// and reads the past for other nodes.
     Store,
 }
 
@@ -155,6 +160,7 @@ pub struct Background {
     on_fetched: OnceLock<Box<dyn Fn() + Send + Sync>>,
     work: Arc<WorkBudget>,
     meter: Arc<BuildMeter>,
+    checks: Checks,
     pools: Arc<Pools>,
     hot_memory: Arc<HotMemory>,
     partial_memory: Arc<HotMemory>,
@@ -196,13 +202,14 @@ impl Background {
             store_workers: start(
                 "store",
                 0,
-                if options.tiers.has_store() { STORE_THREADS } else { 1 },
+                if options.tiers.has_store() { STORE_THREADS } else { HISTORY_THREADS },
             )?,
             tiers: options.tiers,
             on_pause: OnceLock::new(),
             on_fetched: OnceLock::new(),
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             meter: BuildMeter::new(options.threads),
+            checks: Checks::new(options.threads),
             pools,
             hot_memory: HotMemory::new(options.hot_index_bytes, Arc::clone(&budget)),
             partial_memory: HotMemory::new(options.partial_index_bytes, Arc::clone(&budget)),
@@ -378,6 +385,11 @@ impl Background {
     /// has fetched instead. The time includes choosing and measuring them, and interim structures.
     pub fn build_figures(&self) -> (u64, Duration, u64) {
         self.meter.figures()
+    }
+
+    /// The checks of files, and what they have found.
+    pub fn checks(&self) -> &Checks {
+        &self.checks
     }
 
     pub(crate) fn meter(&self) -> &Arc<BuildMeter> {

@@ -12,10 +12,13 @@
 //! Where the reserve is too small to delete half of the rows and merge a segment, writes leave that
 //! much instead.
 //!
+//! The past and the drops count as free. They go in time, because they leave four reserves really free.
+//!
 //! The remaining space is for the log. While the log cannot be written, every write waits.
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use vicinal_segment::delay;
@@ -24,6 +27,12 @@ use vicinal_types::{Error, Result};
 
 /// Retry delay for a write refused for lack of disk space. A merge takes about this long.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
+
+/// The past leaves so many reserves free. That lasts the fastest writers until the next check.
+const PAST_RESERVES: u64 = 4;
+
+/// It also leaves one in so many of the bytes that would be free without it, for other users of the disk.
+const PAST_FREE_ONE_IN: u64 = 10;
 
 /// The room on a disk.
 pub struct DiskRoom {
@@ -40,6 +49,9 @@ pub struct DiskRoom {
     unsealed: AtomicU64,
     /// Bytes that deleting half of the rows takes before any come back.
     for_deletes: AtomicU64,
+    /// Bytes of the past and of drops.
+    past: AtomicU64,
+    keeps_past: AtomicBool,
 }
 
 /// Room for a file that is being made.
@@ -61,6 +73,8 @@ impl DiskRoom {
             lasting: AtomicU64::new(0),
             unsealed: AtomicU64::new(0),
             for_deletes: AtomicU64::new(0),
+            past: AtomicU64::new(0),
+            keeps_past: AtomicBool::new(true),
         };
         Arc::new(room)
     }
@@ -111,8 +125,56 @@ impl DiskRoom {
         let _unknown = self.available.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less);
     }
 
-    /// Free bytes. Under `storage.limit_bytes`, what was written since the last check counts too.
+    /// Gives the past no room from now on.
+    pub fn keep_no_past(&self) {
+        self.keeps_past.store(false, Ordering::Relaxed);
+    }
+
+    pub(crate) fn keeps_past(&self) -> bool {
+        self.keeps_past.load(Ordering::Relaxed)
+    }
+
+    /// Updates the bytes of the past and of drops.
+    pub fn set_past(&self, bytes: u64) {
+        self.past.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Counts more of them, until the next update.
+    pub fn add_past(&self, bytes: u64) {
+        self.past.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Bytes of the past and of drops.
+    pub fn past_bytes(&self) -> u64 {
+        self.past.load(Ordering::Relaxed)
+    }
+
+    /// Whether so many bytes can be written at once, and could stay if the older past went.
+    pub fn has_room_for_past(&self, bytes: u64) -> bool {
+        self.keeps_past()
+            && self.really_free().saturating_sub(bytes)
+                >= self.needed().saturating_add(self.reserve)
+            && self.available().saturating_sub(bytes) >= self.left_by_past()
+    }
+
+    /// The bytes that the past has to give back.
+    pub fn past_excess(&self) -> u64 {
+        let promised = self.promised.load(Ordering::Relaxed);
+        self.left_by_past().saturating_add(promised).saturating_sub(self.really_free())
+    }
+
+    fn left_by_past(&self) -> u64 {
+        let for_writes =
+            self.needed().saturating_add(self.reserve.saturating_mul(PAST_RESERVES - 1));
+        for_writes.max(self.available() / PAST_FREE_ONE_IN)
+    }
+
     fn available(&self) -> u64 {
+        self.really_free().saturating_add(self.past_bytes())
+    }
+
+    /// Free bytes. Under `storage.limit_bytes`, what was written since the last check counts too.
+    fn really_free(&self) -> u64 {
         let seen = self.available.load(Ordering::Relaxed);
         self.disk.left_of_limit().map_or(seen, |left| left.min(seen))
     }

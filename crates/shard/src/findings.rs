@@ -42,6 +42,8 @@ pub enum FileRole {
     Tombstones,
     /// Outcomes of recent requests.
     Requests,
+    /// Deleted rows or notes of writes. Only undo and clones need them.
+    Past,
     /// A file of a restore that the next start completes.
     Staged,
     /// An unreferenced file left by a crash. The next start removes it.
@@ -54,6 +56,7 @@ impl FileRole {
         match self {
             Self::Identity => "identity",
             Self::Machine => "machine",
+            Self::Past => "past",
             Self::Log => "log",
             Self::Manifest => "manifest",
             Self::Rows => "rows",

@@ -13,6 +13,7 @@
 
 mod background;
 mod build_meter;
+mod checks;
 pub mod command;
 mod devices;
 mod disk_room;
@@ -26,14 +27,16 @@ mod write;
 pub use background::{
     Background, BackgroundOptions, JobKind, Jobs, WorkBudget, WorkBytes, WorkShare,
 };
+pub use checks::Checks;
 pub use devices::{Answer, Bid, DeviceFigures, DeviceOptions, Devices, Job, Probes};
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 pub use shard::{
-    Applied, AskedFor, Build, Deletions, Entered, Files, Footprint, Fork, Forking, Indexes,
-    Learning, Lineage, LoggedSchema, Merges, PassedSplit, PinnedShard, RecallDrift, RecordedQuery,
-    RemotePin, RemoteShard, Replicas, Reply, RowPlace, Settings, Shadow, Shard, ShardFiles,
-    ShardLog, ShardOptions, Space, applied, check_staged, fork_folder, has_manifest, install,
+    Applied, AskedFor, Branch, Build, Deletions, Entered, Files, Footprint, Fork, Forking, Indexes,
+    Learning, Lineage, LoggedSchema, Merges, Moment, PassedSplit, PastFigures, PinnedShard,
+    RecallDrift, RecordedQuery, RemotePin, RemoteShard, Replicas, Reply, Reversal, RowPlace,
+    Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, Step, Undone, Verified,
+    WriteKind, WriteNote, applied, check_staged, fork_folder, has_manifest, install,
     is_of_far_segments, is_of_long_texts, is_of_replicas, last_schema, packs_of_state, params_of,
     staged_names, take_splits, with_copied_packs, write_empty_manifest,
 };

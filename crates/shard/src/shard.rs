@@ -18,6 +18,8 @@
 
 mod asking;
 mod base;
+mod checking;
+mod erasure;
 mod files;
 mod flush;
 mod idleness;
@@ -33,11 +35,12 @@ mod space;
 mod splits;
 mod write;
 
+pub use checking::Verified;
 pub use files::{
-    Files, Lineage, LoggedSchema, PassedSplit, PinnedShard, RemotePin, RemoteShard, ShardFiles,
-    applied, check_staged, fork_folder, has_manifest, install, is_of_far_segments,
-    is_of_long_texts, is_of_replicas, last_schema, packs_of_state, staged_names, take_splits,
-    with_copied_packs, write_empty_manifest,
+    Branch, Files, Lineage, LoggedSchema, Moment, PassedSplit, PastFigures, PinnedShard, RemotePin,
+    RemoteShard, Reversal, ShardFiles, Step, Undone, applied, check_staged, fork_folder,
+    has_manifest, install, is_of_far_segments, is_of_long_texts, is_of_replicas, last_schema,
+    packs_of_state, staged_names, take_splits, with_copied_packs, write_empty_manifest,
 };
 pub use idleness::Footprint;
 pub use indexes::{Build, Indexes, Shadow, params_of};
@@ -46,7 +49,7 @@ pub use merges::Merges;
 pub use replica::{Replicas, Reply};
 pub use space::Space;
 pub use splits::{Fork, Forking};
-pub use write::{Applied, Deletions, Entered, RowPlace};
+pub use write::{Applied, Deletions, Entered, RowPlace, WriteKind, WriteNote};
 
 use crate::background::Background;
 use crate::command::NeededLevel;
@@ -432,7 +435,10 @@ impl Shard {
             let prefixes = far.map(|step| vicinal_tier::name_prefix(self.group, step.output));
             // The child of a split inherits merges whose packs have its parent's prefix.
             let packs = body.packs().chain(open.iter().filter_map(|step| step.pack.as_ref()));
-            packs.map(|pack| pack.name.clone()).chain(prefixes).collect()
+            let past = body
+                .past_packs()
+                .filter(|_| !vicinal_storage::Bug::SweepIgnoresPast.is_on(&**self.files.disk()));
+            packs.chain(past).map(|pack| pack.name.clone()).chain(prefixes).collect()
         })
     }
 

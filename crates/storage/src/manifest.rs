@@ -215,6 +215,21 @@ impl ManifestStore {
         Ok(sequence)
     }
 
+    /// Reads the kept manifests again, and returns the bytes of their bodies.
+    ///
+    /// # Errors
+    /// `Corrupt` for the first that is damaged or cannot be read. Two commits replace it.
+    pub fn reread(&self) -> Result<u64, Error> {
+        let bytes = self.sequences.iter().map(|sequence| match self.read(*sequence) {
+            Ok(body) => Ok(crate::fields::to_u64(body.len())),
+            Err(ManifestError::Damaged { path, reason }) => {
+                Err(Error::corrupt(format!("manifest {} is damaged: {reason}", path.display())))
+            }
+            Err(error) => Err(Error::corrupt(error.to_string())),
+        });
+        bytes.sum()
+    }
+
     /// Refuses all later commits, because another store takes over the directory.
     pub fn close(&mut self, reason: &str) {
         self.poisoned.get_or_insert_with(|| reason.to_owned());
@@ -253,7 +268,10 @@ impl ManifestStore {
     fn remove_old(&mut self) -> Result<(), ManifestError> {
         while self.sequences.len() > KEPT {
             let path = self.path(self.sequences[0]);
-            self.disk.remove(&path).map_err(ManifestError::io("remove", &path))?;
+            match self.disk.remove(&path) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => removed.map_err(ManifestError::io("remove", &path))?,
+            }
             self.sequences.remove(0);
         }
         Ok(())

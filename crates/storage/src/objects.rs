@@ -89,6 +89,12 @@ pub trait PieceCache: Debug + Send + Sync {
     /// Waits until the cache is open and the queued pieces are written, or until `cancel` ends.
     fn settle(&self, cancel: &Cancel);
 
+    /// Forgets all pieces, and removes their bytes from its disk.
+    ///
+    /// # Errors
+    /// `Unavailable` if some may be left.
+    fn erase(&self, cancel: &Cancel) -> Result<()>;
+
     /// Its size and use.
     fn figures(&self) -> CacheFigures;
 }

@@ -13,6 +13,8 @@ use vicinal_client::{Client, ClientBuilder, Code, Collection, Error, Ids};
 /// ones are over within seconds, and need no note.
 const SLOW_REFUSAL: Duration = Duration::from_secs(1);
 
+const DEFAULT_ADDRESS: &str = "127.0.0.1:7878";
+
 /// Where the server is.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Connection {
@@ -21,7 +23,7 @@ pub struct Connection {
         long,
         short = 'A',
         env = "VICINAL_ADDRESS",
-        default_value = "127.0.0.1:7878",
+        default_value = DEFAULT_ADDRESS,
         value_name = "HOST:PORT"
     )]
     pub address: String,
@@ -85,6 +87,20 @@ impl Connection {
 }
 
 impl Target {
+    /// Another command for the same collection, to be pasted into the same shell.
+    pub fn command(&self, verb: &str, flags: &str) -> String {
+        let Connection { address, database, credentials, .. } = &self.connection;
+        let mut line =
+            format!("vicinal {verb} -c {} {flags}", output::shell_word(&self.collection));
+        if let Some(database) = database {
+            line += &format!(" --database {}", output::shell_word(database));
+        }
+        if address != std::env::var("VICINAL_ADDRESS").as_deref().unwrap_or(DEFAULT_ADDRESS) {
+            line += &format!(" --address {}", output::shell_word(address));
+        }
+        line + &credentials.flags()
+    }
+
     /// Connects to the server and names the collection.
     pub async fn connect(&self) -> Result<Collection, Failure> {
         Ok(self.connection.connect().await?.collection(&self.collection))

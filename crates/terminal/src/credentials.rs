@@ -3,6 +3,7 @@
 //! No flag takes a secret itself, since other users of the machine can see command lines.
 
 use crate::failure::Failure;
+use crate::output::shell_word;
 use std::io::{IsTerminal as _, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -50,6 +51,22 @@ pub struct Credentials {
 }
 
 impl Credentials {
+    /// The flags that were given, for a shell. Each has a space before it.
+    pub(crate) fn flags(&self) -> String {
+        let text = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+        let all = [
+            ("key-file", text(&self.key_file)),
+            ("user", self.user.clone()),
+            ("password-file", text(&self.password_file)),
+            ("ca", text(&self.ca)),
+            ("certificate", text(&self.certificate)),
+            ("certificate-key", text(&self.certificate_key)),
+        ];
+        let given = all.map(|(flag, value)| Some(format!(" --{flag} {}", shell_word(&value?))));
+        let plaintext = self.allow_plaintext.then(|| " --allow-plaintext".to_owned());
+        given.into_iter().flatten().chain(plaintext).collect()
+    }
+
     /// Returns a client's builder with these credentials.
     pub fn builder(&self) -> Result<ClientBuilder, Failure> {
         if let Some(builder) = self.read.get() {

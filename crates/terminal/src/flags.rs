@@ -1,8 +1,9 @@
 //! Flags and flag values that several commands share.
 
 use crate::failure::Failure;
+use std::time::Duration;
 use vicinal_client::proto::{self, CollectionSpec, IdType};
-use vicinal_client::{Effort, ElementType, Metric};
+use vicinal_client::{Effort, ElementType, Metric, Moment};
 
 /// How hard to search. At most one of the three flags is allowed.
 #[derive(Clone, Copy, Debug, clap::Args)]
@@ -83,7 +84,8 @@ pub fn session_text(positions: &[proto::Position]) -> String {
     texts.join(",")
 }
 
-fn parse_position(text: &str) -> Result<proto::Position, &'static str> {
+/// Parses a position like `1:57`.
+pub fn parse_position(text: &str) -> Result<proto::Position, &'static str> {
     let position = text.split_once(':').and_then(|(shard, index)| {
         Some(proto::Position { shard: shard.parse().ok()?, index: index.parse().ok()? })
     });
@@ -187,9 +189,44 @@ pub fn millis(text: &str) -> Result<u32, &'static str> {
     millis.filter(|millis| *millis > 0).ok_or("write a whole number of ms, s or min: 50ms")
 }
 
+/// Parses a length of time into seconds.
+pub fn seconds(text: &str) -> Result<u32, &'static str> {
+    let text = text.trim().to_ascii_lowercase();
+    let number = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
+    let factor = match &text[number.len()..] {
+        "s" | "sec" | "secs" | "second" | "seconds" => 1,
+        "m" | "min" | "mins" | "minute" | "minutes" => 60,
+        "h" | "hour" | "hours" => 3_600,
+        "d" | "day" | "days" => 86_400,
+        _ => 0,
+    };
+    let seconds = number.trim().parse().ok().and_then(|number: u32| number.checked_mul(factor));
+    seconds.filter(|seconds| *seconds > 0).ok_or("write a whole number of s, min, h or d: 10min")
+}
+
+/// Parses a time before now, or a timestamp. One without a zone is in UTC.
+pub fn parse_moment(text: &str) -> Result<Moment, String> {
+    if let Ok(seconds) = seconds(text.trim().trim_end_matches("ago")) {
+        return Ok(Moment::Ago(Duration::from_secs(seconds.into())));
+    }
+    let wrong = |error| format!("{error}; a time before now is written 20min, 2h or 1d");
+    vicinal_filter::parse_timestamp(text).map(Moment::At).map_err(wrong)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_span_is_read_as_people_type_it() {
+        assert_eq!(
+            ["90s", "10 Min", "5m", "1H", "1d"].map(seconds),
+            [90, 600, 300, 3_600, 86_400].map(Ok)
+        );
+        for wrong in ["10", "0s", "1.5h", "-1s", "h", "99999d"] {
+            assert!(seconds(wrong).is_err(), "{wrong}");
+        }
+    }
 
     #[test]
     fn a_time_has_a_unit() {

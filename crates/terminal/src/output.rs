@@ -139,6 +139,20 @@ pub fn spinner(what: &str) -> ProgressBar {
     bar
 }
 
+/// Waits for work behind a [`spinner`].
+pub async fn spinning<T>(what: &str, work: impl Future<Output = T>) -> T {
+    let spinner = spinner(what);
+    let outcome = work.await;
+    spinner.finish_and_clear();
+    outcome
+}
+
+/// A text as one word of a shell's command.
+pub fn shell_word(text: &str) -> String {
+    let is_plain = text.chars().all(|letter| letter.is_alphanumeric() || "/._-:,".contains(letter));
+    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}
+
 /// Formats a value for a table cell. Null is spelled out, since an empty cell would be ambiguous.
 pub fn cell(value: &Value<'_>) -> String {
     if matches!(value, Value::Null) { "null".to_owned() } else { text(value) }

@@ -70,10 +70,8 @@ impl Tiers {
             let reached = counts.reached.entry(*group).or_default();
             *reached = (*reached).max(*applied);
         }
-        let is_named = |name: &str| nodes.iter().any(|node| node.names.contains(name));
         for object in listed {
-            if of_object(object).is_some_and(|(name, prefix)| !is_named(name) && !is_named(prefix))
-            {
+            if is_unnamed(object, nodes) {
                 counts.unnamed.insert(object.clone(), before.unnamed.get(object).unwrap_or(&0) + 1);
             }
         }
@@ -85,11 +83,43 @@ impl Tiers {
         let mut swept = Swept { unnamed: counts.unnamed.len() as u64, removed: 0 };
         for (object, _) in counts.unnamed.iter().filter(|(_, count)| u128::from(**count) >= sweeps)
         {
-            self.store.call(cancel, |store| store.remove(object, cancel)).map_err(away)?;
-            self.counted.lock().removed_objects += 1;
+            self.remove(object, cancel)?;
             swept = Swept { unnamed: swept.unnamed - 1, removed: swept.removed + 1 };
         }
         Ok(swept)
+    }
+
+    /// Removes the listed objects that no node names, at once. Those of the `spared` groups stay. Returns
+    /// how many went. `nodes` must have two rounds of answers, the second by replicas that had caught up
+    /// with the first.
+    ///
+    /// # Errors
+    /// `Unavailable` if the store is away or not this cluster's.
+    pub fn erase_unnamed(
+        &self,
+        listed: &[String],
+        nodes: &[NodeNames],
+        spared: &BTreeSet<u64>,
+        cancel: &Cancel,
+    ) -> Result<u64> {
+        self.check_owner(cancel)?;
+        let is_spared = |object: &str| {
+            let group =
+                of_object(object).and_then(|(name, _)| name.split('-').next()?.parse().ok());
+            group.is_some_and(|group| spared.contains(&group))
+        };
+        let mut removed = 0;
+        for object in listed.iter().filter(|it| is_unnamed(it, nodes) && !is_spared(it)) {
+            self.remove(object, cancel)?;
+            removed += 1;
+        }
+        Ok(removed)
+    }
+
+    fn remove(&self, object: &str, cancel: &Cancel) -> Result<()> {
+        self.store.call(cancel, |store| store.remove(object, cancel)).map_err(away)?;
+        self.counted.lock().removed_objects += 1;
+        Ok(())
     }
 
     /// Forgets the counts, because another cluster or another copy has made them.
@@ -99,4 +129,9 @@ impl Tiers {
     pub fn forget_sweeps(&self, cancel: &Cancel) -> Result<()> {
         self.store.call(cancel, |store| store.remove(COUNTS, cancel)).map_err(away)
     }
+}
+
+fn is_unnamed(object: &str, nodes: &[NodeNames]) -> bool {
+    let is_named = |name: &str| nodes.iter().any(|node| node.names.contains(name));
+    of_object(object).is_some_and(|(name, prefix)| !is_named(name) && !is_named(prefix))
 }

@@ -181,6 +181,15 @@ impl Tiers {
         self.l1.iter().step_by(2).for_each(|(key, _)| self.l1.invalidate(&*key));
     }
 
+    /// Empties L1 and L2.
+    ///
+    /// # Errors
+    /// `Unavailable` if bytes may be left in L2.
+    pub fn erase_caches(&self, cancel: &vicinal_types::Cancel) -> vicinal_types::Result<()> {
+        self.l1.iter().for_each(|(key, _)| self.l1.invalidate(&*key));
+        self.options.cache.as_ref().map_or(Ok(()), |cache| cache.erase(cancel))
+    }
+
     /// The state of the levels, and their work so far.
     pub fn figures(&self) -> TierFigures {
         let counted = self.counted.lock().clone();

@@ -28,6 +28,9 @@
 //! * **leftover**: a file that no manifest names. A start removes it.
 //! * **pin**: a hold on a shard's files, which keeps them readable while they are copied. A *lease*
 //!   is a pin for another node, and ends unless it is renewed.
+//! * **past**: the deleted and replaced rows that have left a shard's segments, and the times of its writes.
+//! * **horizon**: the first log index whose rows a shard can still tell.
+//! * **branch**: a folder with links to a shard's files, for a clone, a drop or an undo.
 //! * **snapshot**: a backup of collections in a store.
 //! * **staged**: files of a seed or of a restore that are on disk, and not in use yet.
 //!

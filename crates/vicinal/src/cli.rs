@@ -5,8 +5,9 @@ use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
 use vicinal_admin::{profile, slow, snapshot, store, top, warm};
 use vicinal_commands::{
-    aggregate, alias, analyze, apply, count, databases, delete, describe, drop, embed, eval,
-    explain, export, flush, get, health, list, rename, scroll, search, stats, tenants, update,
+    aggregate, alias, analyze, apply, clone, count, databases, delete, describe, drop, embed,
+    erase, eval, explain, export, flush, get, health, history, list, rename, scroll, search, stats,
+    tenants, undo, undrop, update,
 };
 use vicinal_import::{import, inspect};
 use vicinal_terminal::failure::Failure;
@@ -35,7 +36,7 @@ Examples:
   vicinal completions fish        save it as ~/.config/fish/completions/vicinal.fish";
 
 /// The headings of the help, each with its commands.
-const GROUPS: [(&str, &[&str]); 8] = [
+const GROUPS: [(&str, &[&str]); 9] = [
     ("Start", &["demo", "serve", "completions"]),
     (
         "Collections",
@@ -57,6 +58,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
         "Read",
         &["search", "explain", "eval", "analyze", "get", "scroll", "count", "aggregate", "export"],
     ),
+    ("History", &["history", "undo", "undrop", "clone", "erase"]),
     ("Watch", &["health", "stats", "top", "slow", "doctor", "profile"]),
     ("Operate", &["snapshot", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
@@ -157,9 +159,29 @@ enum Command {
     #[command(subcommand, after_help = databases::EXAMPLES)]
     Databases(databases::Command),
 
-    /// Drop a collection with its rows, files and aliases.
+    /// Drop a collection with its rows and aliases, or one column.
     #[command(after_help = drop::EXAMPLES)]
     Drop(drop::Args),
+
+    /// Show how far back you can go, the drops, and the writes that ended many rows.
+    #[command(after_help = history::EXAMPLES)]
+    History(history::Args),
+
+    /// Take back a write, or all writes since a moment.
+    #[command(after_help = undo::EXAMPLES)]
+    Undo(undo::Args),
+
+    /// Bring back a dropped collection or column.
+    #[command(after_help = undrop::EXAMPLES)]
+    Undrop(undrop::Args),
+
+    /// Make a writable copy of a collection, as it is or as it was.
+    #[command(after_help = clone::EXAMPLES)]
+    Clone(clone::Args),
+
+    /// Remove deleted rows and drops from all disks and the store, for good.
+    #[command(after_help = erase::EXAMPLES)]
+    Erase(erase::Args),
 
     /// Seal the growing segments, and optionally wait for their indexes.
     #[command(after_help = flush::EXAMPLES)]
@@ -225,7 +247,7 @@ enum Command {
     #[command(subcommand, after_help = audit::EXAMPLES)]
     Audit(audit::Command),
 
-    /// Check every checksum and invariant in a stopped server's data directory.
+    /// Check the files of a collection on a running server, or a stopped server's directory.
     #[command(after_help = verify::EXAMPLES)]
     Verify(verify::Args),
 
@@ -317,6 +339,11 @@ impl Cli {
             Command::Databases(command) => databases::run(&command),
             Command::Completions { shell } => completions(shell),
             Command::Drop(args) => drop::run(&args),
+            Command::History(args) => history::run(&args),
+            Command::Undo(args) => undo::run(&args),
+            Command::Undrop(args) => undrop::run(&args),
+            Command::Clone(args) => clone::run(&args),
+            Command::Erase(args) => erase::run(&args),
             Command::Flush(args) => flush::run(&args),
             Command::Warm(args) => warm::run(&args),
             Command::Store(command) => store::run(&command),

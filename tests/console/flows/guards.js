@@ -9,7 +9,7 @@ import { POLICY, SOURCE } from "../visit.js";
 
 const MARKUP = `"'></td><img id=planted src=x onerror=alert(1)><script>alert(2)</script>`;
 const ZONE = "<img id=planted src=x onerror=alert(3)>";
-const BYTES_MAX = 250_000;
+const BYTES_MAX = 260_000;
 
 export async function start() {
   const server = await new Server().start({ CLUSTER__ZONE: ZONE, SLOW__THRESHOLD_MS: "1" }, ["--cluster-address", "127.0.0.1:0"]);

@@ -70,4 +70,29 @@ export const flows = {
     await visit.page.keyboard.press("Enter");
     await visit.click("Show all");
   },
+
+  async "history takes back a delete and a drop, and erases"(visit, server) {
+    await server.ask("slip", { vectors: [{ name: "vector", dimension: 1, metric: "l2" }] }, "PUT");
+    await server.ask("slip/insert", { rows: [1, 2, 3].map((id) => ({ id, vector: [id] })) });
+    await server.ask("slip/delete", { filter: "id < 3" });
+    await server.ask("slip", {}, "DELETE");
+    await visit.open("history");
+    await visit.click("Undrop slip");
+    await visit.confirm("Undrop");
+    await visit.sees("delete by a filter");
+    await visit.audit("history");
+    await visit.click("Undo slip");
+    await visit.sees("There will be 2 rows restored");
+    await visit.confirm("Undo");
+    await visit.click("Clone slip");
+    await visit.confirm("Clone");
+    await visit.sees("slip_copy is there with 3 rows");
+    await visit.click("Verify slip");
+    await visit.sees("slip has 0 problems");
+    await visit.confirm("Close");
+    await visit.click("Erase slip");
+    await visit.fill({ "Type its name to confirm": "slip" });
+    await visit.click("Erase");
+    await visit.sees("default/slip_copy may still have the rows");
+  },
 };

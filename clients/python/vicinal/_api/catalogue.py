@@ -15,6 +15,7 @@ from .._data.declaration import (
     vector_message,
 )
 from .._data.schema import Schema
+from .._warning import warn
 from ..errors import AlreadyExists, InvalidArgument, NotFound
 from ..types import Applied, Description, Message
 from . import models, tenants, texts
@@ -63,9 +64,10 @@ async def list_collections(self: DatabaseHandle) -> list[str]:
 
 
 async def drop(self: DatabaseHandle, name: str, *, missing_ok: bool = False) -> None:
-    """Drops a collection with its rows and aliases."""
+    """Drops a collection with its rows and aliases. `undrop` brings it back."""
     try:
-        await _call(self, "DropCollection", {"collection": name})
+        if lost := (await _call(self, "DropCollection", {"collection": name}))["not_kept"]:
+            warn(lost)
     except NotFound:
         if not missing_ok:
             raise
@@ -152,8 +154,10 @@ async def add_column(self: CollectionHandle, name: str, column: object) -> None:
 
 
 async def drop_column(self: CollectionHandle, name: str) -> None:
-    """Drops a column and its values."""
-    await remote_of(self).call("Collections/DropColumn", {"column": name})
+    """Drops a column and its values. `Database.undrop` brings them back in a copy."""
+    answer = await remote_of(self).call("Collections/DropColumn", {"column": name})
+    if answer["not_kept"]:
+        warn(answer["not_kept"])
 
 
 async def flush(self: CollectionHandle, *, wait_indexed: bool = False) -> None:

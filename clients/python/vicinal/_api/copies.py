@@ -16,14 +16,17 @@ def weakest(known: Copies | None, answer: Message) -> Copies | None:
     return fewer._replace(pending=new.pending or (known is not None and known.pending))
 
 
-def counted(rows: int, copies: Copies | None) -> Count:
+def counted(rows: int, copies: Copies | None, positions: list[Message]) -> Count:
     count = Count(rows)
-    count.copies = copies
+    count.copies, count.positions = copies, positions
     return count
 
 
-def with_copies(counts: Written, row_count: int, copies: Copies | None) -> Written:
+def with_copies(
+    counts: Written, row_count: int, copies: Copies | None, positions: list[Message]
+) -> Written:
     written = _Written(*counts)
     pending = row_count - counts.inserted - counts.updated - len(counts.skipped)
     vars(written).update(_copies=copies, _pending=pending if copies and copies.pending else 0)
+    vars(written)["_positions"] = positions
     return written

@@ -68,6 +68,7 @@ class Load:
             raise InvalidArgument("an async iterator needs a connection from `connect_async`")
         self._source, self._key = source, key
         self._copies: Copies | None = None
+        self._positions: list[Message] = []
         self._remote, self._method, self._fields = remote, method, remote.fields | fields
         self._flights: deque[_Flight] = deque()
         self._schema: Schema | None = None
@@ -97,7 +98,7 @@ class Load:
                 error.add_note(f"{self._row_count:,} rows were acknowledged.{more}")
             raise
         counts = Written(self._inserted, self._updated, self._skipped)
-        return with_copies(counts, self._row_count, self._copies)
+        return with_copies(counts, self._row_count, self._copies, self._positions)
 
     async def _embed_and_write(self, table: Table) -> None:
         """Writes the rows of each call of `embed` at once, so that a failure wastes no vector."""
@@ -261,6 +262,7 @@ class Load:
             raise
         self._row_count += len(ids)
         self._copies = weakest(self._copies, answer)
+        self._positions += answer["positions"]
         self._inserted += answer.get("inserted", 0)
         self._updated += answer.get("replaced", 0) + answer.get("updated", 0)
         for field in ("already_exists", "left_out", "missing"):

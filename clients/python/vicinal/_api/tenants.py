@@ -38,7 +38,7 @@ async def drop_tenant(self: CollectionHandle, key: Key) -> Count:
 
     async def attempt(schema: Schema) -> Count:
         answer = await remote.call("Rows/DropTenant", {"key": key_message(key, schema)})
-        return counted(answer["deleted"], weakest(None, answer))
+        return counted(answer["deleted"], weakest(None, answer), answer["positions"])
 
     return await remote.with_schema(attempt)
 

@@ -127,7 +127,7 @@ async def update_where(
     async def attempt(schema: Schema) -> Count:
         columns = [encode_column(name, [value], schema).message for name, value in values.items()]
         answer = await remote.call("Rows/Update", {"filter": passing, "columns": columns})
-        return counted(answer["updated"], weakest(None, answer))
+        return counted(answer["updated"], weakest(None, answer), answer["positions"])
 
     return await remote.with_schema(attempt)
 
@@ -150,17 +150,19 @@ async def delete(
     if passing := filter_message(filter, parameters):
         own = None if key is None else key_message(key, await remote.fresh_schema())
         answer = await remote.call("Rows/Delete", {"filter": passing, "key": own})
-        return counted(answer["deleted"], weakest(None, answer))
+        return counted(answer["deleted"], weakest(None, answer), answer["positions"])
     given = column_values("ids", ids if is_many(ids) else [ids])
 
     async def attempt(schema: Schema) -> Count:
         distinct, deleted = list(dict.fromkeys(checked_ids(given, schema))), 0
         tenant = None if key is None else key_message(key, schema)
         copies: Copies | None = None
+        positions: list[Message] = []
         for start in range(0, len(distinct), SLICE_ROWS):
             wanted = ids_message(distinct[start : start + SLICE_ROWS], schema)
             answer = await remote.call("Rows/Delete", {"ids": wanted, "key": tenant})
             deleted, copies = deleted + answer["deleted"], weakest(copies, answer)
-        return counted(deleted, copies)
+            positions += answer["positions"]
+        return counted(deleted, copies, positions)
 
     return await remote.with_schema(attempt)

@@ -13,6 +13,9 @@ use std::time::Duration;
 use vicinal_storage::{LogPosition, Members};
 use vicinal_types::{GroupId, NodeId, ReplicaId, limits};
 
+/// Hears whether the purged entries are gone.
+pub(super) type Erased = Box<dyn FnOnce(vicinal_types::Result<bool>) + Send>;
+
 /// One request to the `raft-log` thread.
 pub(super) enum Command<S: StateMachine> {
     Add {
@@ -52,6 +55,11 @@ pub(super) enum Command<S: StateMachine> {
     /// The log is too long, and these groups will not be purged soon.
     Shorten {
         kept: Vec<GroupId>,
+    },
+    /// See [`Node::erase_purged`](crate::Node::erase_purged).
+    ErasePurged {
+        awaited: Vec<(GroupId, u64)>,
+        done: Erased,
     },
     /// The group's state machine failed, so its pending requests must be answered.
     Halt {

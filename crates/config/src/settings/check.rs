@@ -103,6 +103,7 @@ impl Config {
         within("storage.log_file_bytes", storage.log_file_bytes, &(MIB as u64..=1 << 30))?;
         within("storage.log_max_bytes", storage.log_max_bytes, &(4 * MIB as u64..=1 << 40))?;
         within("storage.log_cache_bytes", storage.log_cache_bytes, &(0..=64 << 30))?;
+        within("history.keep_s", self.history.keep_s, &(0..=3_650 * 86_400))?;
         if storage.directory.as_os_str().is_empty() {
             let reason = "is empty; name the directory for the data".to_owned();
             return Err(ConfigError::Value { key: "storage.directory", reason });

@@ -11,7 +11,7 @@ use vicinal_planner::{Way, shortfall};
 use vicinal_segment::SegmentView;
 use vicinal_shard::{Jobs, Space};
 use vicinal_tier::LevelFigures;
-use vicinal_types::NodeId;
+use vicinal_types::{NodeId, ShardId};
 
 /// Figures that are cheap to read, however many collections there are.
 #[derive(Clone, Debug)]
@@ -89,6 +89,17 @@ impl Engine {
     /// Returns the other nodes, each with the least distance of its clock from this node's.
     pub fn clock_distances(&self) -> Vec<(NodeId, Duration)> {
         self.cluster().peers.clocks.distances()
+    }
+
+    /// Returns the shards in which the last verify has found a problem, with the last one.
+    pub fn damaged_files(&self) -> Vec<(ShardId, String)> {
+        self.background().checks().found(self.options().clock.now()).into_iter().collect()
+    }
+
+    /// Returns the shards that lack the rows of a damaged segment, with the reason.
+    pub fn missing_rows(&self) -> Vec<(ShardId, String)> {
+        let shards = self.catalogue().shards();
+        shards.iter().filter_map(|shard| Some((shard.group, shard.view().damage()?))).collect()
     }
 
     /// Describes this node's replicas of each collection to the doctor.

@@ -117,18 +117,22 @@ impl Engine {
 
     /// Checks a change, and the store if the change needs it.
     fn prepare(&self, command: &CatalogueCommand, request: Option<RequestId>) -> Result<()> {
-        if self.check_change(command, request)? {
+        // The nodes have shown that they see the store when its original was declared.
+        let is_clone = matches!(command.bare(), CatalogueCommand::Restore { restored, .. } if restored.family.is_some());
+        if self.check_change(command, request)? && !is_clone {
             self.use_store(&self.cluster().within(MARKER_TIME))?;
         }
         Ok(())
     }
 
-    /// Chooses the first voters of a new collection. A restore's files are on this node.
+    /// Chooses the first voters of a new collection. A restore's files are on this node, and a clone has chosen its own.
     fn placed(&self, command: CatalogueCommand) -> Result<CatalogueCommand> {
         let founders = if let CatalogueCommand::Create { spec, .. } = command.bare() {
             let count = spec.shards.min(vicinal_types::limits::SHARDS_MAX);
             self.cluster().founders(spec.replicas, count)?
-        } else if let CatalogueCommand::Restore { restored, .. } = command.bare() {
+        } else if let CatalogueCommand::Restore { restored, .. } = command.bare()
+            && restored.family.is_none()
+        {
             vec![vec![self.node_id()]; restored.shards().len()]
         } else {
             return Ok(command);

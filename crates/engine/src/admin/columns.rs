@@ -1,6 +1,7 @@
 //! Adds and drops single columns and text indexes.
 
 use super::declarations::other_request;
+use super::history::Kept;
 use crate::catalogue::{
     AddedIndex, CatalogueCommand, CatalogueOutcome, NotesChange, TextChange, check_some_engines,
 };
@@ -48,7 +49,7 @@ impl Engine {
         request: Option<RequestId>,
     ) -> Result<ColumnId> {
         let change = ColumnChange::Add(Box::new(column), index);
-        let added = self.change_columns(database, collection, change, request)?;
+        let (added, _) = self.change_columns(database, collection, change, request)?;
         Ok(added.expect("the outcome was checked to be that of an added column"))
     }
 
@@ -63,9 +64,9 @@ impl Engine {
         collection: &str,
         column: &str,
         request: Option<RequestId>,
-    ) -> Result<()> {
+    ) -> Result<Kept> {
         let change = ColumnChange::Drop(column.to_owned());
-        self.change_columns(database, collection, change, request).map(drop)
+        self.change_columns(database, collection, change, request).map(|(_, kept)| kept)
     }
 
     /// Adds or drops a text index. A new one can be searched at once.
@@ -82,7 +83,7 @@ impl Engine {
         self.change_columns(database, collection, ColumnChange::Text(change), request).map(drop)
     }
 
-    /// Makes any of these changes. Returns the number of an added column.
+    /// Makes any of these changes. Returns the number of an added column, and what is kept of a dropped one.
     ///
     /// # Errors
     /// Those of the change's own method.
@@ -92,7 +93,7 @@ impl Engine {
         collection: &str,
         change: ColumnChange,
         request: Option<RequestId>,
-    ) -> Result<Option<ColumnId>> {
+    ) -> Result<(Option<ColumnId>, Kept)> {
         let info = self.collection(database, collection)?;
         self.propose_columns(change.command(&info.database, &info.spec.name)?, request)
     }
@@ -119,13 +120,14 @@ impl Engine {
         &self,
         command: CatalogueCommand,
         request: Option<RequestId>,
-    ) -> Result<Option<ColumnId>> {
+    ) -> Result<(Option<ColumnId>, Kept)> {
         let adds = matches!(command.bare(), CatalogueCommand::AddColumn { .. });
         let drops = matches!(command.bare(), CatalogueCommand::DropColumn { .. });
+        let kept = self.keep_before(&command, request)?;
         match (self.change(command, request)?, adds, drops) {
-            (CatalogueOutcome::ColumnAdded(id), true, _) => Ok(Some(id)),
+            (CatalogueOutcome::ColumnAdded(id), true, _) => Ok((Some(id), kept)),
             (CatalogueOutcome::ColumnDropped, _, true)
-            | (CatalogueOutcome::Altered, false, false) => Ok(None),
+            | (CatalogueOutcome::Altered, false, false) => Ok((None, kept)),
             (other, ..) => Err(other_request(&other)),
         }
     }

@@ -1,5 +1,6 @@
 //! Changes of the catalogue: collections and aliases.
 
+use super::history::Kept;
 use crate::catalogue::{
     CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, NotesChange, available,
     changes, check_engines, check_some_engines, database_name,
@@ -189,12 +190,13 @@ impl Engine {
             // A difference that cannot be applied may not be listed, but must still be an error.
             self.check_change(&command, request)?;
         } else {
+            self.keep_before(&command, request)?;
             self.change(command, request)?;
         }
         Ok(Applied { created: false, changes, segments_to_reindex })
     }
 
-    /// Drops a collection with its rows, files and aliases.
+    /// Drops a collection with its aliases. Its files are kept for an [undrop](Self::undrop).
     ///
     /// # Errors
     /// `NotFound` if there is no collection of that name.
@@ -203,10 +205,16 @@ impl Engine {
         database: &str,
         name: &str,
         request: Option<RequestId>,
-    ) -> Result<()> {
+    ) -> Result<Kept> {
         let (database, name) = (database_name(database).to_owned(), name.to_owned());
-        let outcome = self.change(CatalogueCommand::Drop { database, name }, request)?;
-        if let CatalogueOutcome::Dropped = outcome { Ok(()) } else { Err(other_request(&outcome)) }
+        let command = CatalogueCommand::Drop { database, name };
+        let (kept, outcome) =
+            (self.keep_before(&command, request)?, self.change(command, request)?);
+        if let CatalogueOutcome::Dropped = outcome {
+            Ok(kept)
+        } else {
+            Err(other_request(&outcome))
+        }
     }
 
     /// Points an alias at a collection, and returns its previous target.

@@ -48,7 +48,10 @@ impl Engine {
     /// Answers a request that another node's [`Calls`](crate::Calls) was given. It never waits.
     /// Errors travel inside the answer.
     pub fn answer(&self, from: NodeId, request: Bytes, done: Done<Bytes>) {
-        self.cluster().answer(from, request, Box::new(|answer| done(Ok(encode_answer(answer)))));
+        let done = Box::new(|answer| done(Ok(encode_answer(answer))));
+        self.cluster().answer(from, request, done, |ask, cancel, done| {
+            self.answer_history(ask, cancel, done)
+        });
     }
 
     /// Gives a node its number, or the same one again. The node passes the answer to

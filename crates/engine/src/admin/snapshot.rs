@@ -7,6 +7,7 @@
 mod replicas;
 mod restore;
 
+pub(crate) use restore::is_refusal;
 pub use restore::{RestoreAs, StagedFile, Staging};
 
 use crate::catalogue::LiveCollection;
@@ -38,6 +39,9 @@ pub struct SnapshotCollection {
     pub aliases: Vec<String>,
     /// Rows that were not deleted.
     pub rows: u64,
+    /// The number that it shares with its clones, by which an erasure finds it under any name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub family: Option<vicinal_types::CollectionId>,
     schema_version: u32,
     next_column: u32,
     #[serde(default, skip_serializing_if = "CatalogueNotes::is_unset")]
@@ -278,6 +282,7 @@ impl CollectionHandle {
         let spec = CollectionSpec { name: self.spec.name.clone(), shards: shard_count, ..spec };
         let collection = SnapshotCollection {
             aliases: catalogue.names().aliases_of(live.info.id),
+            family: Some(entry.family(live.info.id)),
             rows,
             state: only.map(|only| only.state).unwrap_or_default(),
             shards,

@@ -244,7 +244,12 @@ impl Engine {
         self.cluster().all_nodes().into_iter().filter(|node| nodes.contains(node)).collect()
     }
 
-    fn ask_nodes(&self, nodes: Vec<NodeId>, ask: StoreAsk, cancel: &Cancel) -> Result<Answers> {
+    pub(super) fn ask_nodes(
+        &self,
+        nodes: Vec<NodeId>,
+        ask: StoreAsk,
+        cancel: &Cancel,
+    ) -> Result<Answers> {
         self.wait_for(|done| self.cluster().ask_store(nodes, ask, cancel, done))
     }
 }

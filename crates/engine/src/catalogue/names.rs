@@ -14,7 +14,7 @@ pub(crate) struct LiveCollection {
     pub(crate) info: Arc<Collection>,
     pub(crate) database: DatabaseId,
     pub(crate) shards: Arc<Shards>,
-    pub(super) entry: SharedEntry,
+    pub(crate) entry: SharedEntry,
 }
 
 impl LiveCollection {

@@ -39,6 +39,17 @@ impl Catalogue {
         self.remove_stages(names)
     }
 
+    /// Notes further folders, whose command can no longer come.
+    pub(crate) fn add_old_stages(&self, names: Vec<String>) {
+        let mut old = self.old_stages.lock();
+        old.has_caught_up &= names.is_empty();
+        old.names.extend(names);
+    }
+
+    pub(crate) fn has_old_stages(&self) -> bool {
+        !self.old_stages.lock().names.is_empty()
+    }
+
     /// Removes the noted folders once the catalogue has caught up. Call this periodically.
     pub(crate) fn tend_old_stages(&self) {
         let mut old = self.old_stages.lock();
@@ -63,7 +74,7 @@ impl Catalogue {
     }
 
     /// Removes these folders, except those of shards that are not open yet.
-    fn remove_stages(&self, mut names: Vec<String>) -> Result<()> {
+    pub(crate) fn remove_stages(&self, mut names: Vec<String>) -> Result<()> {
         {
             let (state, hosted) = (self.state.read(), self.shards.read());
             let is_missing =

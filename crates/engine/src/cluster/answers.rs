@@ -6,10 +6,17 @@ use bytes::Bytes;
 use std::sync::Arc;
 use vicinal_cluster::Freshness;
 use vicinal_shard::Reply;
-use vicinal_types::{Error, GroupId, NodeId};
+use vicinal_types::{Cancel, Error, GroupId, NodeId};
 
 impl Cluster {
-    pub(crate) fn answer(self: &Arc<Self>, from: NodeId, request: Bytes, done: Reply<Bytes>) {
+    /// `of_history` takes the calls that need the whole engine.
+    pub(crate) fn answer(
+        self: &Arc<Self>,
+        from: NodeId,
+        request: Bytes,
+        done: Reply<Bytes>,
+        of_history: impl FnOnce(&[u8], Cancel, Reply<Bytes>),
+    ) {
         if self.peers.roster().was_removed(from) {
             return done(Err(self.peers.removed(from)));
         }
@@ -32,19 +39,7 @@ impl Cluster {
                 let reply = |read: Result<(), Error>| done(read.map(|()| Bytes::new()));
                 self.await_fresh(groups, self.patience(), Box::new(reply));
             }
-            Ok(Call::AwaitLatest { group }) => {
-                let node = self.node.clone();
-                let applied = move |()| {
-                    let gone = || Error::unavailable(format!("shard {group} has moved; retry"));
-                    Ok(to_json(&node.status(group).ok_or_else(gone)?.applied))
-                };
-                let reply = |read: Result<(), Error>| done(read.and_then(applied));
-                self.await_fresh(
-                    vec![(group, Freshness::Latest)],
-                    self.patience(),
-                    Box::new(reply),
-                );
-            }
+            Ok(Call::AwaitLatest { group }) => self.answer_latest(group, done),
             // Its log may be an older one, until the other node has accepted this process.
             Ok(Call::CatalogueEnd) if !self.peers.processes.may_speak_to(from) => {
                 done(Err(Error::unavailable("this process is not accepted yet; ask the leader")));
@@ -55,6 +50,9 @@ impl Cluster {
                 done(Ok(Bytes::new()));
             }
             Ok(Call::Store { ask, within }) => self.answer_store(ask, self.within(within), done),
+            Ok(Call::History { within, request }) => {
+                of_history(&request, self.within(within), done)
+            }
             Ok(Call::Shard { group, request, .. }) => {
                 match self.catalogue.hosted().get(&group).and_then(|hosted| hosted.seeded()) {
                     Some(shard) => shard.answer(from, request, done),
@@ -65,5 +63,15 @@ impl Cluster {
                 }
             }
         }
+    }
+
+    fn answer_latest(self: &Arc<Self>, group: GroupId, done: Reply<Bytes>) {
+        let node = self.node.clone();
+        let applied = move |()| {
+            let gone = || Error::unavailable(format!("shard {group} has moved; retry"));
+            Ok(to_json(&node.status(group).ok_or_else(gone)?.applied))
+        };
+        let reply = |read: Result<(), Error>| done(read.and_then(applied));
+        self.await_fresh(vec![(group, Freshness::Latest)], self.patience(), Box::new(reply));
     }
 }

@@ -151,7 +151,7 @@ impl Cluster {
 
     /// Queues a job. If the workers take none, it runs here with a cancelled token, so that it
     /// still tells its caller.
-    pub(super) fn on_store_worker(
+    pub(crate) fn on_store_worker(
         self: &Arc<Self>,
         cancel: Cancel,
         job: Box<dyn FnOnce(&Cancel) + Send>,
@@ -259,7 +259,10 @@ impl Cluster {
     }
 
     /// The shards of the replicas that the catalogue gives this node, of one collection or of all.
-    fn replicas(&self, only: Option<CollectionId>) -> Result<Vec<(CollectionId, Arc<Shard>)>> {
+    pub(crate) fn replicas(
+        &self,
+        only: Option<CollectionId>,
+    ) -> Result<Vec<(CollectionId, Arc<Shard>)>> {
         let (own, mut declared) = (self.peers.own(), Vec::new());
         self.catalogue.read(|state| {
             for (id, entry) in state.collections().filter(|(id, _)| only.is_none_or(|it| it == *id))

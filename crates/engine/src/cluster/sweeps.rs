@@ -146,7 +146,7 @@ impl Drop for Sweep {
 
 /// The names of all nodes, if every shard has a replica among them. The packs of a shard whose nodes
 /// were removed stay until it is given up.
-fn names_of(answers: Answers, groups: &[GroupId]) -> Result<Vec<NodeNames>> {
+pub(crate) fn names_of(answers: Answers, groups: &[GroupId]) -> Result<Vec<NodeNames>> {
     let answers = unanimous(answers, "does not tell which packs it needs")?;
     let nodes = answers.iter().map(|bytes| from_json(bytes)).collect::<Result<Vec<NodeNames>>>()?;
     match groups.iter().find(|group| !nodes.iter().any(|node| node.applied.contains_key(&group.0)))

@@ -72,6 +72,12 @@ pub(crate) enum Call {
         ask: StoreAsk,
         within: Duration,
     },
+    /// Is about the past, and is answered by such a job too.
+    History {
+        within: Duration,
+        #[serde(skip)]
+        request: Bytes,
+    },
 }
 
 /// What a node is asked about the store.
@@ -113,7 +119,9 @@ impl From<Failure> for Error {
 pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
     let (lane, payload): (_, &[u8]) = match call {
         Call::Propose { command, .. } => (CallLane::Entries, command),
-        Call::Shard { is_bulk: true, request, .. } => (CallLane::Files, request),
+        Call::Shard { is_bulk: true, request, .. } | Call::History { request, .. } => {
+            (CallLane::Files, request)
+        }
         Call::Shard { is_bulk: false, request, .. } => (CallLane::Beat, request),
         Call::Probe { is_bulk: false } => (CallLane::Entries, &PROBE),
         Call::Probe { is_bulk: true } => (CallLane::Files, &PROBE),
@@ -133,7 +141,10 @@ pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
 
 pub(crate) fn decode_call(bytes: Bytes) -> Result<Call> {
     let (mut call, payload) = decode(bytes)?;
-    if let Call::Propose { command: place, .. } | Call::Shard { request: place, .. } = &mut call {
+    if let Call::Propose { command: place, .. }
+    | Call::Shard { request: place, .. }
+    | Call::History { request: place, .. } = &mut call
+    {
         *place = payload;
     }
     Ok(call)

@@ -167,7 +167,7 @@ impl Engine {
     }
 
     /// The position of each local replica.
-    fn positions(&self, shards: &[ShardId]) -> Result<Vec<(ShardId, u64)>> {
+    pub(crate) fn positions(&self, shards: &[ShardId]) -> Result<Vec<(ShardId, u64)>> {
         let hosted = self.catalogue().hosted();
         let of_shard = |group: &ShardId| {
             let unusable = |why: &str| {

@@ -226,6 +226,9 @@ pub(crate) fn start_background(
     let disk = Arc::clone(&options.disk);
     let disk_room =
         DiskRoom::new(Arc::clone(&disk), options.directory.clone(), options.disk_reserve_bytes);
+    if options.history.keep.is_zero() {
+        disk_room.keep_no_past();
+    }
     budget.add_source("files read whole", Box::new(move || disk.held_bytes()));
     let devices = start_devices(options, admission)?;
     let cores = options.topology.core_count();

@@ -4,6 +4,8 @@
 
 use super::Upkeep;
 use super::expiry::Purges;
+use super::past::Forgetting;
+use super::verifying::Verifying;
 use crate::catalogue::Reopening;
 use crate::options::{Compaction, EngineOptions};
 use crate::upkeep::periodic::Periodic;
@@ -30,7 +32,9 @@ struct Rounds {
     upkeep: Arc<Upkeep>,
     options: EngineOptions,
     purges: Purges,
+    forgetting: Forgetting,
     reopening: Reopening,
+    verifying: Verifying,
     next_look: Instant,
     /// The shards that were visited since the last page sample.
     unsampled: BTreeSet<GroupId>,
@@ -49,11 +53,15 @@ pub(crate) fn start_ticker(
 ) -> Result<Periodic> {
     upkeep.background.disk_room().look();
     upkeep.catalogue.shards().iter().for_each(|shard| shard.look_for_pages());
+    let mut forgetting = Forgetting::default();
+    forgetting.round(&upkeep, options);
     let mut rounds = Rounds {
         upkeep,
         options: options.clone(),
         purges: Purges::default(),
+        forgetting,
         reopening: Reopening::default(),
+        verifying: Verifying::new(options),
         next_look: options.clock.now() + LOOKS_APART,
         unsampled: BTreeSet::new(),
         copied_bytes: 0,
@@ -74,9 +82,11 @@ impl Rounds {
         catalogue.reopen(&mut self.reopening, now);
         self.purges.round(now, &upkeep);
         (upkeep.tend_store)();
+        self.verifying.round(&upkeep, &self.options);
         upkeep.round(&visited);
         self.look_for_pages(&visited);
         upkeep.background.disk_room().look();
+        self.forgetting.round(&upkeep, &self.options);
     }
 
     /// Queues the jobs of the shards that are not idle, and returns those shards.

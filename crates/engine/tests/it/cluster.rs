@@ -12,3 +12,4 @@ mod seeds;
 mod snapshots;
 mod steward;
 mod store;
+mod verify;

@@ -16,6 +16,7 @@ pub(crate) mod check;
 pub(crate) mod driver;
 pub(crate) mod failures;
 mod flips;
+pub(crate) mod past;
 mod planted;
 pub(crate) mod points;
 pub(crate) mod scheduler;

@@ -257,3 +257,10 @@ pub(crate) fn one_column(dim: usize, metric: Metric, index: IndexSpec) -> Collec
     spec.indexes.insert("v".into(), index);
     spec
 }
+
+/// A time of the system's clock that lies after every write so far, and before all later ones.
+pub(crate) fn moment() -> u64 {
+    let now = SystemClock.unix_micros();
+    while SystemClock.unix_micros() == now {}
+    now
+}

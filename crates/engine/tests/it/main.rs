@@ -7,6 +7,7 @@ mod crash;
 mod far;
 mod filters;
 mod fixture;
+mod history;
 mod indexes;
 mod metamorphic;
 mod resources;

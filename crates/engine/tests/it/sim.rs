@@ -14,6 +14,7 @@ mod far;
 mod faults;
 mod findings;
 mod model;
+mod past;
 mod planted;
 mod reads;
 mod run;

@@ -148,14 +148,14 @@ function stateOf(described) {
 function drop(place, rows, reload) {
   ask({
     title: `Drop ${nameOf(place)}?`,
-    body: html`<p>This deletes the collection and its ${counted(rows, "row")} for good.</p>
+    body: html`<p>This deletes the collection and its ${counted(rows, "row")}. History can bring it back while the server keeps it.</p>
       <${Field} label="Type its name to confirm" name="name" required />`,
     verb: "Drop collection",
     isDangerous: true,
     run: async ({ text }) => {
       if (![place.name, nameOf(place)].includes(text("name"))) throw new Error(`The name is ${place.name}.`);
-      await request("DELETE", pathOf(place));
-      announce(`${nameOf(place)} is dropped.`);
+      const { not_kept } = await request("DELETE", pathOf(place));
+      announce(`${nameOf(place)} is dropped. ${not_kept}`);
       reload();
     },
   });

@@ -73,7 +73,7 @@ function Similar({ place, described, query, id }) {
 function deleteRow(place, { id, key }, onChange) {
   ask({
     title: "Delete this row?",
-    body: html`<p>Row <b>${id}</b> of ${key && html`tenant <b>${key}</b> in `}${place.name} is deleted for good.</p>`,
+    body: html`<p>Row <b>${id}</b> of ${key && html`tenant <b>${key}</b> in `}${place.name} is deleted.</p>`,
     verb: "Delete row",
     isDangerous: true,
     run: async () => {

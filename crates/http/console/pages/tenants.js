@@ -71,7 +71,7 @@ function List({ caller, place, described, query, all, reload }) {
 function drop(place, { key, rows }, reload) {
   ask({
     title: `Drop tenant ${briefId(key)}?`,
-    body: html`<p>This deletes its ${counted(rows, "row")} for good.</p><${Field} label="Type its key to confirm" name="key" />`,
+    body: html`<p>This deletes its ${counted(rows, "row")}. History can undo that while the server keeps them.</p><${Field} label="Type its key to confirm" name="key" />`,
     verb: "Drop tenant",
     isDangerous: true,
     run: async ({ text }) => {

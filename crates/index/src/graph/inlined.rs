@@ -47,6 +47,7 @@ mod twins;
 mod visits;
 mod walk;
 
+use super::reach::{Rest, Vertices};
 use crate::duplicates::Duplicates;
 use crate::error::check_parameter;
 use crate::hot::Hot;
@@ -67,7 +68,7 @@ use mask::Passing;
 use origin::Origin;
 use stored::Own;
 use vicinal_distance::{PackedBits, kernels};
-use vicinal_types::{Cancel, ElementType, GraphParams, Stopped, limits};
+use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Stopped, limits};
 use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk};
 
 pub(crate) use build::Hints;
@@ -229,6 +230,12 @@ impl Graph {
 
     pub(crate) fn has_lists(&self) -> bool {
         self.lists.is_some()
+    }
+
+    pub(crate) fn unreachable_rows(&self, rest: Rest<'_>) -> Result<Bitmap, Stopped> {
+        let (rows, row_of, duplicates) = (self.rows, Some(self.order.get()), &self.duplicates);
+        let vertices = Vertices { rows, root: 0, row_of, duplicates };
+        vertices.unreachable(|vertex, out| self.links(vertex, |to| out.push(to)), rest)
     }
 
     /// Whether a row shares its vertex with another.

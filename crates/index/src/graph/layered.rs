@@ -24,13 +24,14 @@ mod select;
 mod walk;
 
 use super::codes::{self, Codes, QueryScratch};
+use super::reach::{Rest, Vertices};
 use super::rows::Rows;
 use crate::duplicates::Duplicates;
 use crate::error::check_parameter;
 use crate::neighbors::Ranked;
 use crate::words::Words;
 use crate::{IndexError, Progress, Section, TopK, Vectors};
-use vicinal_types::{Cancel, VectorType, limits};
+use vicinal_types::{Bitmap, Cancel, Stopped, VectorType, limits};
 
 pub use growing::GrowingHnsw;
 pub(crate) use head::Head;
@@ -113,6 +114,13 @@ impl Hnsw {
             Some(Codes::Rows(rows)) => rows.ahead(),
         };
         (self.ahead.unwrap_or(by_bytes), self.ahead.is_some())
+    }
+
+    pub(crate) fn unreachable_rows(&self, rest: Rest<'_>) -> Result<Bitmap, Stopped> {
+        let (root, ground) = (self.tower.ground_entry(), self.ground());
+        let vertices =
+            Vertices { rows: self.rows, root, row_of: None, duplicates: &self.duplicates };
+        vertices.unreachable(|vertex, out| out.extend(ground.neighbors(vertex)), rest)
     }
 
     /// Whether a row shares its vertex with another.

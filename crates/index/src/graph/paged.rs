@@ -15,7 +15,8 @@ mod format;
 mod records;
 
 use super::codes::Codes;
-use super::layered::{HnswParams, HnswScratch, Layered, Settled, Tower};
+use super::layered::{HnswParams, HnswScratch, Layered, Links as _, Settled, Tower};
+use super::reach::{Rest, Vertices};
 use crate::duplicates::Duplicates;
 use crate::neighbors::Ranked;
 use crate::pools::Memory;
@@ -24,7 +25,7 @@ use crate::{Found, IndexError, OnDisk, Progress, Search, Section, Vectors};
 use bytes::Bytes;
 use records::{PagedLinks, PagesRead, Records};
 use std::cell::RefCell;
-use vicinal_types::{Cancel, Stopped};
+use vicinal_types::{Bitmap, Cancel, Stopped};
 
 /// A graph of records as it is stored and searched.
 #[derive(Clone, Debug)]
@@ -136,6 +137,15 @@ impl Paged {
 
     pub(crate) fn params(&self) -> HnswParams {
         self.params
+    }
+
+    pub(crate) fn unreachable_rows(&self, rest: Rest<'_>) -> Result<Bitmap, Stopped> {
+        let mut pages = PagesRead::default();
+        pages.begin(&self.records);
+        let links = PagedLinks { records: &self.records, pages: RefCell::new(&mut pages) };
+        let (root, row_of) = (self.tower.ground_entry(), Some(self.row_of.get()));
+        let vertices = Vertices { rows: self.rows, root, row_of, duplicates: &self.duplicates };
+        vertices.unreachable(|vertex, out| out.extend(links.neighbors(vertex)), rest)
     }
 
     /// Whether a row shares its vertex with another.

@@ -312,5 +312,6 @@ fn try_build(params: IndexParams, vectors: &Vectors, cancel: &Cancel) -> Result<
     let index = Index::build(&params, vectors, &pool(2), &progress, cancel)?;
     let rows = u64::from(vectors.len());
     assert_eq!((progress.done(), progress.total()), (rows, rows));
+    assert_eq!(index.unreachable_rows(&mut || Ok(())).map(|lost| lost.count()), Ok(0));
     Ok(index)
 }

@@ -116,6 +116,12 @@ pub struct NodeSigns {
     pub closed_shards: Vec<(CollectionId, String)>,
     /// Segments that differed from those of other replicas.
     pub digest_mismatches: u64,
+    /// The shards in which a verify has found a problem, with the last one.
+    pub damaged_files: Vec<(ShardId, String)>,
+    /// The shards that lack the rows of a damaged segment, with the reason.
+    pub missing_rows: Vec<(ShardId, String)>,
+    /// How far back the shortest past goes, if it has lost a part of `history.keep_s`.
+    pub short_history: Option<std::time::Duration>,
     /// Its replicas whose lag has grown for a minute, with the entries then and now.
     pub lagging: Vec<(ShardId, u64, u64)>,
 }

@@ -32,9 +32,10 @@ pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
         level,
         elections,
         digests,
+        history,
     ];
     let mut findings: Vec<_> = rules.iter().filter_map(|rule| rule(evidence)).collect();
-    findings.extend(certificates(evidence).chain(lag(evidence)));
+    findings.extend(certificates(evidence).chain(lag(evidence)).chain(damage(evidence)));
     findings
 }
 
@@ -395,6 +396,34 @@ fn digests(evidence: &Evidence) -> Option<Finding> {
         figures: vec![("segments", count as f64)],
         ..plain("replicas_differ", Priority::Now, [&sign, cause, advice, &command])
     })
+}
+
+fn history(evidence: &Evidence) -> Option<Finding> {
+    let seconds = evidence.node.short_history?.as_secs();
+    let sign =
+        format!("A shard's past goes back {seconds} s, which is less than `history.keep_s`.");
+    let cause = "The past has given way to writes or reached a limit, or a file of it was damaged.";
+    let advice = "Make room on the disk, raise `history.bytes`, or lower `history.keep_s`.";
+    Some(Finding {
+        figures: vec![("kept_s", seconds as f64)],
+        ..plain("short_history", Priority::Later, [&sign, cause, advice, "vicinal history"])
+    })
+}
+
+fn damage(evidence: &Evidence) -> impl Iterator<Item = Finding> {
+    let missing = evidence.node.missing_rows.iter().map(|(shard, cause)| {
+        let sign = "A segment is damaged, so writes and whole reads are refused.";
+        let advice = "Restore its files or a snapshot, or stop the server and give its rows up.";
+        let command = format!("vicinal verify --data-dir {}", shell_word(&evidence.node.directory));
+        (shard, plain("missing_rows", Priority::Now, [sign, cause, advice, &command]))
+    });
+    let found = evidence.node.damaged_files.iter().map(|(shard, cause)| {
+        let sign = "The last verify has found a problem.";
+        let advice =
+            "Check the disk and the memory. Then run `vicinal verify -c` with the collection.";
+        (shard, plain("damaged_files", Priority::Felt, [sign, cause, advice, "dmesg"]))
+    });
+    missing.chain(found).map(|(shard, of)| Finding { subject: format!("shard {shard}"), ..of })
 }
 
 fn lag(evidence: &Evidence) -> impl Iterator<Item = Finding> {

@@ -157,11 +157,15 @@ impl Service {
         convert::bind_id("DropCollection", &mut request, |asked| &mut asked.options);
         let (database, name) = (request.database, request.collection);
         call.require(Object::Collection(&database, &name))?;
-        self.change(call, request.options.as_ref(), move |engine, request_id| {
-            engine.drop_collection(&database, &name, request_id)
+        let kept = self
+            .change(call, request.options.as_ref(), move |engine, request_id| {
+                engine.drop_collection(&database, &name, request_id)
+            })
+            .await?;
+        Ok(v1::DropCollectionResponse {
+            drop_id: kept.id.unwrap_or(0),
+            not_kept: kept.lacking.unwrap_or_default(),
         })
-        .await?;
-        Ok(v1::DropCollectionResponse {})
     }
 
     pub(crate) async fn rename_collection(

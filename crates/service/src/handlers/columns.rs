@@ -5,7 +5,7 @@ use super::models::Declaring;
 use crate::convert;
 use vicinal_access::Object;
 use vicinal_api::v1;
-use vicinal_engine::{ColumnChange, NotesChange, TextChange};
+use vicinal_engine::{ColumnChange, Kept, NotesChange, TextChange};
 use vicinal_gate::Call;
 use vicinal_types::{Error, Result, TextIndex};
 
@@ -87,8 +87,11 @@ impl Service {
         };
         let named = Subject::Named(request.database, request.collection);
         let subject = notes.map_or(named, Subject::Noted);
-        self.change_columns(call, subject, change, request.options.as_ref()).await?;
-        Ok(v1::DropColumnResponse {})
+        let kept = self.change_columns(call, subject, change, request.options.as_ref()).await?;
+        Ok(v1::DropColumnResponse {
+            drop_id: kept.id.unwrap_or(0),
+            not_kept: kept.lacking.unwrap_or_default(),
+        })
     }
 
     /// Replaces a collection's notes, together with a change of its columns if there is one.
@@ -109,7 +112,7 @@ impl Service {
         subject: Subject,
         change: ColumnChange,
         options: Option<&v1::WriteOptions>,
-    ) -> Result<()> {
+    ) -> Result<Kept> {
         match &change {
             ColumnChange::Add(column, _) => call.note("column", &column.name),
             ColumnChange::Drop(column) => call.note("column", column),
@@ -121,14 +124,18 @@ impl Service {
         }
         let (database, name) = match subject {
             Subject::Noted(notes) => {
-                return self.set_notes(call, notes, Some(change), options).await;
+                // Other protocols have no place for what was kept.
+                return self
+                    .set_notes(call, notes, Some(change), options)
+                    .await
+                    .map(|()| Kept::default());
             }
             Subject::Named(database, name) => (database, name),
         };
         self.catch_up(call, options).await?;
         let name = call.own_name(&self.local.engine, &database, &name)?;
         self.change(call, options, move |engine, request_id| {
-            engine.change_columns(&database, &name, change, request_id).map(drop)
+            engine.change_columns(&database, &name, change, request_id).map(|(_, kept)| kept)
         })
         .await
     }

@@ -29,6 +29,7 @@ impl Service {
         log(&mut scrape, &stats.log);
         searches(&mut scrape, &stats);
         caches(&mut scrape, stats.filter_cache, self.local.result_cache_figures());
+        scrape.count("vicinal_history_bytes", &[], self.local.engine.history_figures().bytes);
         scrape.count("vicinal_idle_shards", &[], stats.idle_shards);
         scrape.count("vicinal_closed_shards", &[], self.local.engine.closed_shards().len() as u64);
         self.auth.records.requests.scrape(&mut scrape);

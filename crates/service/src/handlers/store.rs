@@ -67,7 +67,11 @@ impl Service {
         Ok(v1::ClaimStoreResponse { owner_number: self.changing(call, &cancel, claim).await? })
     }
 
-    async fn fresh_collection(&self, call: &Call, name: Name<'_>) -> Result<CollectionHandle> {
+    pub(super) async fn fresh_collection(
+        &self,
+        call: &Call,
+        name: Name<'_>,
+    ) -> Result<CollectionHandle> {
         self.router.catch_up(call, &self.local.cancel(call, 0)).await?;
         call.collection(&self.local.engine, name.database, name.name)
     }

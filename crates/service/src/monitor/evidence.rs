@@ -49,6 +49,9 @@ impl Monitor {
             log_failure: engine.failure(),
             levels: Some((level.in_force, level.program)),
             digest_mismatches: activity.digest_mismatches,
+            damaged_files: engine.damaged_files(),
+            missing_rows: engine.missing_rows(),
+            short_history: engine.history_figures().cut_short,
             closed_shards: engine.closed_shards(),
             lagging,
             ..settings_signs(&self.config, &self.files)

@@ -1,5 +1,6 @@
 //! The files of a shard and the manifest that names them.
 
+mod branch;
 mod contents;
 mod damage;
 mod folder;
@@ -12,6 +13,7 @@ mod lending;
 mod lineage;
 mod load;
 mod manifest;
+mod past;
 mod pins;
 mod planted_bugs;
 mod remote;
@@ -19,6 +21,7 @@ mod restore;
 mod retired;
 mod verification;
 
+pub use branch::{Branch, Moment, Reversal, Step, Undone};
 pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use fork::ChildState;
 pub use fork::{fork_folder, has_manifest, take_splits, write_empty_manifest};
@@ -28,11 +31,13 @@ pub use last_schema::{LoggedSchema, last_schema};
 pub(crate) use layout::{Layout, MergeStep, digest, digest_of};
 pub(crate) use lending::Described;
 pub use lineage::{Lineage, PassedSplit};
-pub(crate) use load::{open_state, remove_leftovers};
+pub(crate) use load::{is_damage, open_state, remove_leftovers};
 pub use manifest::applied;
 pub(crate) use manifest::{
     Body, COUNTER_BITS, FileKind, Manifest, MovedRun, SegmentEntry, TombstonesEntry, is_index,
 };
+pub use past::PastFigures;
+pub(crate) use past::{Addition, Ended};
 pub use pins::PinnedShard;
 pub(crate) use planted_bugs::misopen;
 pub use remote::{RemotePin, RemoteShard};
@@ -68,6 +73,8 @@ pub struct Files {
     /// Guards the manifest and its file, rank 1: held while a manifest is written, never while the
     /// state is locked.
     manifest: Mutex<Manifest>,
+    /// Those of the manifest. Rank: a leaf.
+    past_figures: Mutex<PastFigures>,
     /// When and why the last flush failed; cleared by one that succeeds. Rank: a leaf.
     flush_failure: Mutex<Option<(Instant, String)>>,
     /// Files that merges replaced. Rank: a leaf.
@@ -89,6 +96,7 @@ impl Files {
     ) -> Self {
         let ShardOptions { disk, dir, log, .. } = options;
         Self {
+            past_figures: Mutex::new(PastFigures::of(&manifest.body, base.clock.unix_micros())),
             spared: Mutex::new(staged.iter().map(|name| dir.join(name)).collect()),
             base,
             disk,
@@ -130,6 +138,11 @@ impl Files {
     /// Reads from the current manifest.
     pub(crate) fn manifest<T>(&self, read: impl FnOnce(&Body) -> T) -> T {
         read(&self.manifest.lock().body)
+    }
+
+    /// Checks the manifest's files, and returns their bytes.
+    pub(crate) fn reread_manifest(&self) -> Result<u64> {
+        self.manifest.lock().store.reread()
     }
 
     /// The packs of the far segments that the manifest names.

@@ -11,9 +11,11 @@
 //! Only writes up to the frozen segment's position go into the files. Later tombstones are
 //! recreated when their writes are replayed from the log.
 
+use super::files::{Addition, Ended};
 use super::files::{
     Body, FileKind, Files, IdRange, Layout, PinnedShard, SegmentEntry, TombstonesEntry, digest,
 };
+use super::write::WriteNote;
 use super::write::{PastSplit, Remembered, SealedState};
 use super::{Settings, Shard};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -24,6 +26,7 @@ use vicinal_segment::{
     Arrangement, Dropped, KeptRows, MemorySegment, MemoryView, Retained, SealedView, SegmentFile,
     SegmentPart, Tombstone,
 };
+use vicinal_storage::Bug;
 use vicinal_storage::LogPosition;
 use vicinal_types::{Cancel, Error, Result, SegmentId};
 
@@ -43,6 +46,7 @@ struct Batch {
     digests: Vec<(SegmentId, u64)>,
     layout: Option<Layout>,
     splits: Vec<PastSplit>,
+    notes: Vec<WriteNote>,
 }
 
 /// A segment of a batch.
@@ -52,6 +56,8 @@ struct Frozen {
     kept: Vec<u32>,
     /// Their order in the file. It is found when that is written.
     order: OnceLock<Arrangement>,
+    /// The tombstones of the other rows.
+    ended: Vec<Tombstone>,
 }
 
 impl Frozen {
@@ -60,7 +66,7 @@ impl Frozen {
         let mut kept: Vec<u32> = (0..view.row_count).filter(|row| view.is_live(*row)).collect();
         kept.extend(segment.late_tombstones.iter().map(|tombstone| tombstone.row));
         kept.sort_unstable();
-        Self { view, kept, order: OnceLock::new() }
+        Self { view, kept, order: OnceLock::new(), ended: segment.early_tombstones.clone() }
     }
 }
 
@@ -158,7 +164,7 @@ impl Shard {
     /// One manifest edit makes durable everything up to the batch's position.
     fn name_files(&self, batch: &Batch, written: &Written) -> Result<()> {
         // Index builds may have added files since, so change only this flush's entries.
-        self.files.commit(|body| {
+        self.files.commit_past(&written.past, |body| {
             body.set_applied(batch.at);
             body.applied_micros = self.applied_micros();
             body.needs.has_long_texts |= self.has_long_texts();
@@ -177,7 +183,8 @@ impl Shard {
 
     fn batch(&self) -> Option<Batch> {
         let state = self.base.state.read();
-        let oldest = state.memory.first()?;
+        // A verify may have found damage while this flush waited for its lock.
+        let oldest = state.memory.first().filter(|_| state.damaged.is_empty())?;
         let at = oldest.frozen_at.filter(|at| !self.splits.holds_back(at.index))?;
         let siblings = state.memory[1..].iter().take_while(|segment| segment.view.is_sibling);
         let segments: Vec<_> = std::iter::once(oldest).chain(siblings).map(Frozen::new).collect();
@@ -190,7 +197,8 @@ impl Shard {
         let layout =
             self.base.peers().map(|_| self.merges.layout(state.memory[segments.len()].view.id));
         let splits = state.splits.iter().copied().filter(|of| of.index <= at.index).collect();
-        Some(Batch { at, segments, tombstones, requests, digests, layout, splits })
+        let notes = state.notes.iter().copied().take_while(|of| of.index <= at.index).collect();
+        Some(Batch { at, segments, tombstones, requests, digests, layout, splits, notes })
     }
 
     /// Writes the batch's files; returns the sealed segments and the files that
@@ -221,7 +229,26 @@ impl Shard {
             let old = before.requests_file;
             obsolete.extend(old.map(|old| self.files.path(FileKind::Requests, old)));
         }
+        for frozen in &batch.segments {
+            self.write_ended(frozen, &settings, &mut written.past)?;
+        }
+        self.files.add_notes(&mut written.past, &batch.notes)?;
         Ok((sealed, obsolete))
+    }
+
+    /// Gives the past the rows that ended before their segment was frozen.
+    fn write_ended(&self, frozen: &Frozen, settings: &Settings, past: &mut Addition) -> Result<()> {
+        let (view, mut ended) = (&frozen.view, frozen.ended.clone());
+        if ended.is_empty() || Bug::FlushForgetsDeadRows.is_on(&**self.files.disk()) {
+            return Ok(());
+        }
+        let row_bytes = view.row_bytes() as u64 / u64::from(view.row_count);
+        self.files.add_past(past, Ended::of(&ended, row_bytes), |past| {
+            ended.sort_unstable_by_key(|of| of.row);
+            let parts =
+                SegmentPart::of_memory(view, &Vec::from_iter(ended.iter().map(|of| of.row)));
+            self.files.copy_to_past(past, &parts, &ended, &settings.schema)
+        })
     }
 
     /// Writes the file of a segment, unless all its rows are deleted.
@@ -231,7 +258,7 @@ impl Shard {
         settings: &Settings,
         written: &mut Written,
     ) -> Result<Option<SegmentFile>> {
-        let Frozen { view, kept, order } = frozen;
+        let Frozen { view, kept, order, .. } = frozen;
         if kept.is_empty() {
             return Ok(None);
         }
@@ -273,6 +300,7 @@ impl Shard {
     fn install(&self, sealed: Vec<Option<SegmentFile>>, batch: &Batch, written: &Written) {
         let mut state = self.base.state.write();
         state.durable = batch.at.index;
+        state.notes = state.notes.split_off(batch.notes.len());
         for (sealed, Frozen { kept, order, .. }) in sealed.into_iter().zip(&batch.segments) {
             let frozen = state.memory.remove(0);
             let Some((sealed, order)) = sealed.zip(order.get()) else { continue };
@@ -322,13 +350,26 @@ impl Shard {
     /// # Errors
     /// As [`Files::pin`], and `Unavailable` if the last flush failed.
     pub fn pin_from(self: &Arc<Self>, index_min: u64) -> Result<Option<PinnedShard>> {
-        if self.files.manifest(Body::applied).index >= index_min {
-            return self.files.pin().map(Some);
-        }
-        if self.base.state.read().applied.index >= index_min {
+        self.seal_up_to(index_min)?.then(|| self.files.pin()).transpose()
+    }
+
+    /// Says whether the files hold the log up to an index. Otherwise it sees to it that they will.
+    ///
+    /// # Errors
+    /// `Corrupt` if a segment is damaged, `Unavailable` if the last flush failed.
+    pub fn seal_up_to(self: &Arc<Self>, index: u64) -> Result<bool> {
+        let is_sealed = self.files.manifest(Body::applied).index >= index;
+        if !is_sealed && self.base.state.read().applied.index >= index {
             self.seal_for_pin()?;
         }
-        Ok(None)
+        Ok(is_sealed)
+    }
+
+    /// Begins to seal all writes that are applied. Returns an index that is not before any of them.
+    pub fn begin_sealing(self: &Arc<Self>) -> u64 {
+        self.files.forget_flush_failure();
+        let position = self.freeze_up_to_now().inspect(|_| self.request_flush());
+        position.unwrap_or_else(|| self.files.manifest(Body::applied)).index
     }
 
     /// Lets the manifest reach the position that is applied now, even if nothing was written since
@@ -359,6 +400,7 @@ struct Written {
     segments: Vec<SegmentEntry>,
     tombstones: Vec<(SegmentId, TombstonesEntry)>,
     requests: Option<u64>,
+    past: Addition,
 }
 
 impl Written {
@@ -369,7 +411,10 @@ impl Written {
             self.tombstones.iter().map(|(_, entry)| (FileKind::Tombstones, entry.file));
         let requests = self.requests.iter().map(|file| (FileKind::Requests, *file));
         let files = rows.chain(tombstones).chain(requests);
-        files.map(|(kind, file)| folder.path(kind, file)).collect()
+        files
+            .map(|(kind, file)| folder.path(kind, file))
+            .chain(self.past.paths.iter().cloned())
+            .collect()
     }
 
     fn enter(&self, body: &mut Body) {

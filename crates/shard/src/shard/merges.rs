@@ -25,6 +25,7 @@
 
 mod cost;
 mod deletions;
+mod ended;
 mod install;
 mod loads;
 mod moves;

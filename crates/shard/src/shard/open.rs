@@ -90,6 +90,11 @@ fn open_folder(options: &ShardOptions) -> Result<(Manifest, Seeds)> {
     }
     // A node without peers decides by itself, and carries out no merges of the log.
     body.layout.take_if(|_| options.replicas.is_none());
+    // An earlier release has removed these files, or a seed came without them.
+    if let Some(past) = &mut body.past {
+        let there = disk.list(dir).map_err(|error| crate::transfers::unusable(dir, error))?;
+        past.lose(|name| there.binary_search(name).is_err(), options.clock.unix_micros());
+    }
     let seeds = Seeds::open(options, body.applied())?;
     remove_leftovers(&**disk, dir, &[body.file_names(), seeds.staged_names()].concat());
     Ok((Manifest { store, body }, seeds))

@@ -52,6 +52,11 @@ impl Seeds {
         Ok(Self { making: Mutex::default(), incoming })
     }
 
+    /// Whether files of a seed may lie on the disk.
+    pub(super) fn has_folder(&self) -> bool {
+        self.incoming.lock().has_folder
+    }
+
     /// The files of the staged seed.
     pub(super) fn staged_names(&self) -> Vec<String> {
         let incoming = self.incoming.lock();
@@ -103,7 +108,10 @@ impl Shard {
         if !replicas.began_shared() && self.files.manifest(|body| body.fence.is_none()) {
             return self.seal_for_pin().map(|()| None);
         }
-        let Some(pinned) = self.pin_from(index_min)?.map(Arc::new) else { return Ok(None) };
+        if !self.seal_up_to(index_min)? {
+            return Ok(None);
+        }
+        let pinned = Arc::new(self.files.pin_with(|_| ())?);
         let data = encode(&SeedData { node: own.node, shard: self.files.offer_files(&pinned) });
         Ok(Some(Seed { position: pinned.position, data, pin: Some(pinned) }))
     }

@@ -262,6 +262,7 @@ impl Shard {
     /// Writes the fork of the oldest open split. The files hold every write before it, and none behind.
     pub(super) fn write_fork(&self) -> Result<()> {
         let _sealing = self.files.lock_sealing();
+        self.view().check_whole()?;
         self.base.cancel.check()?;
         self.files.check_manifest()?;
         let Some(open) = self.splits.all.lock().first().copied() else { return Ok(()) };

@@ -106,6 +106,14 @@ pub enum Bug {
     SplitWithoutRequests,
     /// The child of a split lacks the writes since the parent's last freeze.
     SplitForgetsTail,
+    /// A flush leaves the rows that died in memory out of the past.
+    FlushForgetsDeadRows,
+    /// Files of the past leave the manifest, and the horizon stays where it was.
+    PastGoesBeforeHorizon,
+    /// A replica does not name the packs of its past to a sweep.
+    SweepIgnoresPast,
+    /// An undo writes rows whatever has become of them.
+    UndoWithoutGuard,
 }
 
 impl Bug {

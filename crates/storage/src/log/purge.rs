@@ -98,6 +98,20 @@ impl Log {
         self.release()
     }
 
+    /// Copies all entries into new files and removes the others, so that no purged entry is left on the
+    /// disk.
+    ///
+    /// # Errors
+    /// As [`Log::purge`], or if entries cannot be read.
+    pub fn erase_purged(&mut self) -> Result<(), LogError> {
+        self.check_alive()?;
+        let rotated = self.rotate();
+        self.poisoning(rotated)?;
+        let groups = Vec::from_iter(self.groups.keys().copied());
+        groups.into_iter().try_for_each(|group| self.move_entries(group))?;
+        self.release().map(drop)
+    }
+
     /// Moves the entries that pin the oldest file if they are small, then removes all files before
     /// the first needed one. Repeats until nothing more can be removed.
     fn release(&mut self) -> Result<u64, LogError> {

@@ -109,4 +109,10 @@ pub fn check_piece_cache(cache: &dyn PieceCache) {
     assert_eq!(cache.load(&[key(1, 0)], &never), [Some(content(4))], "a piece is replaced");
     let figures = cache.figures();
     assert!(0 < figures.disk_bytes && figures.disk_bytes <= figures.capacity_bytes, "{figures:?}");
+    cache.keep(key(2, 0), content(5));
+    cache.erase(&never).expect("its disk works");
+    cache.keep(key(3, 0), content(6));
+    cache.settle(&never);
+    let loaded = cache.load(&[key(1, 0), key(2, 0), key(3, 0)], &never);
+    assert_eq!(loaded, [None, None, Some(content(6))], "an erase takes all earlier pieces");
 }

@@ -292,6 +292,11 @@ impl PieceCache for SimPieceCache {
 
     fn settle(&self, _: &Cancel) {}
 
+    fn erase(&self, _: &Cancel) -> Result<()> {
+        *self.pieces.lock() = Pieces::default();
+        Ok(())
+    }
+
     fn figures(&self) -> CacheFigures {
         let (capacity_bytes, disk_bytes) = (self.capacity_bytes, self.pieces.lock().bytes);
         CacheFigures { capacity_bytes, disk_bytes, dropped_writes: 0 }

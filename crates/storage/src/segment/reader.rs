@@ -83,7 +83,7 @@ impl SectionFile {
             let path = self.path.clone();
             return Err(SegmentError::Missing { path, kind });
         };
-        self.check(place)?;
+        self.check(place, &mut || true)?;
         Ok(Section { version: self.lines[place].version, bytes: self.map.slice(self.range(place)) })
     }
 
@@ -106,9 +106,17 @@ impl SectionFile {
     /// # Errors
     /// [`SegmentError::Section`] for the first damaged section.
     pub fn verify_all(&self) -> Result<(), SegmentError> {
+        self.verify_while(&mut || true)
+    }
+
+    /// The same, but asks `goes_on` before each MiB. If that says no, the rest stays unchecked.
+    ///
+    /// # Errors
+    /// As [`verify_all`](Self::verify_all).
+    pub fn verify_while(&self, goes_on: &mut dyn FnMut() -> bool) -> Result<(), SegmentError> {
         for (place, checked) in self.checked.iter().enumerate() {
             checked.store(false, Ordering::Release);
-            self.check(place)?;
+            self.check(place, goes_on)?;
         }
         Ok(())
     }
@@ -160,7 +168,7 @@ impl SectionFile {
         in_memory(line.offset)..in_memory(line.offset + line.bytes)
     }
 
-    fn check(&self, place: usize) -> Result<(), SegmentError> {
+    fn check(&self, place: usize, goes_on: &mut dyn FnMut() -> bool) -> Result<(), SegmentError> {
         if self.checked[place].load(Ordering::Acquire) {
             return Ok(());
         }
@@ -173,6 +181,9 @@ impl SectionFile {
         };
         let mut found = checksum_start(self.file_number, line.offset);
         for part in self.map[range.clone()].chunks(CHECKED_BYTES) {
+            if !goes_on() {
+                return Ok(());
+            }
             fetch(part).map_err(|error| failed(unreadable(&error)))?;
             found = crc32c::crc32c_append(found, part);
         }

@@ -67,15 +67,21 @@ impl Layout {
         (bytes <= self.queue_bytes().min(self.block_bytes - PAGE_BYTES)).then_some(bytes)
     }
 
-    /// Makes the folder, and removes the blocks of other versions and sizes. The caller holds the
-    /// lock of the directory.
-    pub(super) fn prepare(&self) -> io::Result<()> {
+    /// Removes the folders of blocks. The caller holds the lock of the directory.
+    pub(super) fn remove_folders(&self, kept: Option<&Path>) -> io::Result<()> {
         for name in FileDisk.list(&self.directory)? {
             let path = self.directory.join(&name);
-            if is_folder_of_blocks(&name) && path != self.folder {
+            if is_folder_of_blocks(&name) && kept != Some(path.as_path()) {
                 FileDisk.remove_dir_all(&path)?;
             }
         }
+        Ok(())
+    }
+
+    /// Makes the folder, and removes the blocks of other versions and sizes. The caller holds the
+    /// lock of the directory.
+    pub(super) fn prepare(&self) -> io::Result<()> {
+        self.remove_folders(Some(&self.folder))?;
         FileDisk.create_dir_all(&self.folder)?;
         let mut written = Vec::new();
         for name in FileDisk.list(&self.folder)? {

@@ -1,12 +1,12 @@
 //! Opening foyer over the files of L2.
 
-use super::format::Key;
+use super::format::{Key, Padded};
 use super::layout::Layout;
-use bytes::Bytes;
 use foyer::{
     BlockEngineConfig, Device, DeviceBuilder as _, FsDeviceBuilder, HybridCache,
     HybridCacheBuilder, HybridCachePolicy, PsyncIoEngineConfig, RecoverMode,
 };
+use std::io::ErrorKind;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use vicinal_storage::{DirLock, Disk as _, FileDisk, LockError};
@@ -19,7 +19,7 @@ const LOCK_PAUSE: Duration = Duration::from_millis(50);
 const MEMORY_ENTRIES: usize = 64;
 
 /// foyer, of which only the disk half is used.
-pub(super) type Foyer = HybridCache<Key, Bytes>;
+pub(super) type Foyer = HybridCache<Key, Padded>;
 
 /// What must outlive all reads and writes. foyer makes them with bare descriptors, so a file that
 /// was closed early could give its number to another.
@@ -45,6 +45,18 @@ pub(super) async fn open(layout: Layout, held: Arc<Held>) -> Result<Foyer, Strin
     };
     held.device.get_or_init(|| Arc::clone(built.storage().device()));
     Ok(built)
+}
+
+/// Removes all blocks. The lock shows that the last write of an earlier foyer has ended.
+pub(super) async fn remove_blocks(layout: Layout) -> Result<(), String> {
+    // A directory that could not be made holds nothing.
+    let kind = layout.directory.read_dir().err().map(|error| error.kind());
+    if matches!(kind, Some(ErrorKind::NotFound | ErrorKind::NotADirectory)) {
+        return Ok(());
+    }
+    let _lock = lock(&layout).await?;
+    let removed = layout.remove_folders(None).and_then(|()| FileDisk.sync_dir(&layout.directory));
+    removed.map_err(|error| error.to_string())
 }
 
 /// Whether reads and writes pass the system's cache.

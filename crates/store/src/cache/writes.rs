@@ -3,7 +3,7 @@
 //! foyer drops a piece without a word if its buffer is full or a write fails. So no more is admitted
 //! than the buffer takes, and each batch is looked for after it was written.
 
-use super::format::Key;
+use super::format::{Key, Padded};
 use super::layout::Layout;
 use super::opening::Foyer;
 use bytes::Bytes;
@@ -54,7 +54,7 @@ impl Writes {
             self.dropped.fetch_add(1, Ordering::Relaxed);
             return;
         }
-        foyer.storage_writer(key).force().insert(piece);
+        foyer.storage_writer(key).force().insert(Padded(piece));
         queue.next.push((key, bytes));
         queue.bytes += bytes;
         queue.admitted += 1;

@@ -139,3 +139,48 @@ fn a_folder_that_is_taken_or_no_folder_gives_an_empty_cache() {
     }
     assert_eq!(found(&first, 0..1), 1);
 }
+
+/// Whether a block has bytes of piece 1, also one that is removed and still open.
+fn has_traces(cache: &SsdCache) -> bool {
+    let open = std::fs::read_dir("/proc/self/fd").expect("Linux").flatten().map(|it| it.path());
+    let open = open.filter(|fd| fd.read_link().is_ok_and(|to| to.starts_with(cache.folder())));
+    let trace = content(1, 8);
+    let has_trace =
+        |bytes: Vec<u8>| bytes.contains(&trace[0]) && bytes.windows(8).any(|at| *at == trace);
+    open.chain(blocks(cache)).any(|path| std::fs::read(path).is_ok_and(has_trace))
+}
+
+#[test]
+fn an_erase_leaves_no_byte_and_a_cache_that_works() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let cache = open(directory.path(), 32);
+    for piece in 100..120 {
+        cache.keep(key(piece), content(1, PIECE_BYTES));
+    }
+    keep(&cache, 1..2);
+    assert!(has_traces(&cache));
+    std::thread::scope(|scope| {
+        let erasing = scope.spawn(|| cache.erase(&Cancel::never()).expect("an erase"));
+        while !erasing.is_finished() {
+            cache.keep(key(2), content(2, PIECE_BYTES));
+            found(&cache, 1..3);
+        }
+    });
+    cache.settle(&Cancel::never());
+    keep(&cache, 2..10);
+    assert_eq!((has_traces(&cache), found(&cache, 1..10)), (false, 8));
+    drop(cache);
+    assert_eq!(found(&open(directory.path(), 32), 1..10), 8);
+}
+
+#[test]
+fn an_erase_takes_the_files_of_a_cache_that_did_not_open() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let first = open(directory.path(), 32);
+    keep(&first, 1..2);
+    let second = open(directory.path(), 32);
+    assert!(second.erase(&Cancel::never()).is_err() && has_traces(&first), "they are in use");
+    drop(first);
+    second.erase(&Cancel::never()).expect("an erase");
+    assert!(!has_traces(&second));
+}

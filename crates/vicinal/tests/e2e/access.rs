@@ -83,6 +83,40 @@ fn all_files(path: &Path) -> String {
 }
 
 #[test]
+fn the_past_needs_todays_right_to_manage_its_name_71() {
+    let mut desk = Desk::new();
+    let server = Setup::new(desk.folder.path()).start();
+    desk.put("rows.csv", "id,vector\n1,[0 1]\n2,[1 1]\n");
+    let root = desk.check(server.command(&[]), "keys create root --role admin", "");
+    let mut check =
+        |key: &str, line: &str, says: &str| desk.check(with_key(&server, key), line, says);
+    for line in ["import -c docs rows.csv", "clone -c docs --into gone", "drop -c gone -y"] {
+        check(&root, line, "");
+    }
+    let grants = ["w write --on *", "r write --on docs --rows id=1", "m manage --on docs"];
+    let [writer, ruled, manager] = grants.map(|grant| {
+        check(&root, &format!("roles grant {grant}"), "");
+        check(&root, &format!("keys create {0} --role {0}", &grant[..1]), "")
+    });
+    for line in ["history", "undo --since 1h", "clone --into b", "undrop", "erase -y", "verify"] {
+        for (key, name) in [(&writer, "docs"), (&ruled, "docs"), (&manager, "gone")] {
+            check(key, &format!("{line} -c {name}"), "error: manage");
+        }
+    }
+    check(&manager, "clone -c docs --into other", "error: manage");
+    check(&manager, "drop -c docs -y", "");
+    check(&manager, "undrop -c gone --into docs", "error: manage");
+    let kept: serde_json::Value = check(&root, "history -c gone --json", "").parse().unwrap();
+    check(&manager, &format!("undrop -c docs --id {}", kept["drops"][0]["id"]), "error: ");
+    assert!(!check(&manager, "history", "docs").contains("gone"));
+    check(&root, "roles grant m manage --on gone", "");
+    check(&root, "roles revoke m manage --on docs", "");
+    assert!(!check(&manager, "history", "gone").contains("docs"));
+    check(&manager, "undrop -c docs", "error: manage");
+    check(&manager, "undrop -c gone", "2 rows");
+}
+
+#[test]
 fn access_survives_a_kill_and_a_reset_lets_the_owner_back_in() {
     let mut desk = Desk::new();
     let setup = Setup::new(desk.folder.path());

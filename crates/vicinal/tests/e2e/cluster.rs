@@ -5,6 +5,7 @@
 //! against their bounds. See `benches/cluster.sh`.
 
 mod disks;
+mod history;
 mod import;
 mod load;
 mod messages;

@@ -12,6 +12,7 @@ mod life;
 mod member;
 mod names;
 mod notes;
+mod past;
 mod paths;
 mod ranking;
 mod tenants;

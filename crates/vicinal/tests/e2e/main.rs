@@ -12,6 +12,7 @@ mod export;
 mod filters;
 mod flow;
 mod golden;
+mod history;
 mod hybrid;
 mod identity;
 mod import;

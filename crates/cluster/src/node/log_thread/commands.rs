@@ -45,6 +45,7 @@ impl<S: StateMachine> LogThread<S> {
             }
             Command::Purge { group, up_to } => self.purge(group, up_to),
             Command::Shorten { kept } => self.shorten(&kept),
+            Command::ErasePurged { awaited, done } => done(self.erase_purged(&awaited)),
             Command::Halt { group, shared } => {
                 // The group may have been removed and added again since.
                 if self.groups.get(&group).is_some_and(|it| Arc::ptr_eq(&it.shared, &shared)) {
@@ -75,6 +76,7 @@ impl<S: StateMachine> LogThread<S> {
             | Command::SeedStaged { .. }
             | Command::Purge { .. }
             | Command::Shorten { .. }
+            | Command::ErasePurged { .. }
             | Command::Halt { .. } => {}
         }
     }

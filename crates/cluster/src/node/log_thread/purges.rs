@@ -54,6 +54,21 @@ impl<S: StateMachine> LogThread<S> {
         }
     }
 
+    /// Writes wait while the entries are copied.
+    pub(super) fn erase_purged(
+        &mut self,
+        awaited: &[(GroupId, u64)],
+    ) -> vicinal_types::Result<bool> {
+        let mut log = self.log.lock();
+        if awaited.iter().any(|(group, index)| log.purged(*group).index < *index) {
+            return Ok(false);
+        }
+        // That sync also finds out if the log has failed.
+        self.must_sync = true;
+        log.erase_purged()?;
+        Ok(true)
+    }
+
     /// How far a group with other replicas may be purged now; `None` if no further than it is.
     fn allowed(&mut self, id: GroupId, wanted: LogPosition) -> Option<LogPosition> {
         let others = self.groups.iter().filter(|(other, _)| **other != id);

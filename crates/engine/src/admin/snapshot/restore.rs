@@ -155,6 +155,7 @@ impl Engine {
             self.background().budget().check_job("restoring the snapshot", bytes)?;
         }
         let available = options.disk.available_bytes(dir).map_err(|error| unusable(dir, error))?;
+        let available = available.saturating_add(self.background().disk_room().past_bytes());
         let reserve = options.disk_reserve_bytes;
         if available.saturating_sub(reserve) >= bytes {
             return Ok(());
@@ -332,7 +333,7 @@ fn unknown_file(name: &str) -> Error {
 }
 
 /// Whether an error says that the command was not, and never will be, applied.
-fn is_refusal(kind: ErrorKind) -> bool {
+pub(crate) fn is_refusal(kind: ErrorKind) -> bool {
     match kind {
         ErrorKind::Invalid
         | ErrorKind::NotFound

@@ -12,6 +12,9 @@ pub(crate) struct Restored {
     /// The name of the folder below the staging directory that had its files. With several shards
     /// each had a folder, and this begins their names.
     staged: String,
+    /// The [family](Entry::family) of a clone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) family: Option<CollectionId>,
     #[serde(flatten)]
     origin: Origin,
 }
@@ -44,7 +47,7 @@ impl Restored {
             }
             _ => Origin::Cut { shards: shards.iter().map(of_shard).collect() },
         };
-        Self { staged, origin }
+        Self { staged, family: None, origin }
     }
 
     /// The folder below the staging directory with the files of one shard.
@@ -70,6 +73,11 @@ impl Restored {
 }
 
 impl Entry {
+    /// The collection from which it comes by any number of clones. That is its own number if it is no clone.
+    pub(crate) fn family(&self, own: CollectionId) -> CollectionId {
+        self.restored.as_ref().and_then(|restored| restored.family).unwrap_or(own)
+    }
+
     /// The declaration, the version of its schema and the number of its next
     /// column.
     pub(crate) fn declaration(&self) -> (CollectionSpec, u32, u32) {

@@ -15,7 +15,7 @@ fn with_graph() -> CollectionSpec {
 }
 
 /// The files of a node's shards that have an ending.
-fn files(cluster: &Cluster, node: u64, ending: &str) -> Vec<PathBuf> {
+pub(super) fn files(cluster: &Cluster, node: u64, ending: &str) -> Vec<PathBuf> {
     let mut paths = cluster.disk(node).paths();
     paths.retain(|path| path.extension().is_some_and(|found| found == ending));
     paths

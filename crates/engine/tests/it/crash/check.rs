@@ -24,7 +24,12 @@ pub(crate) struct Expected<'a> {
     /// The completed steps, all acknowledged.
     pub(crate) done: &'a [Step],
     /// Opens the disk again.
-    driver: &'a Driver,
+    pub(super) driver: &'a Driver,
+    /// The world after each number of steps, and the time after each step.
+    pub(super) worlds: &'a [World],
+    pub(super) moments: Vec<u64>,
+    /// Whether a call of the disk has failed, which may cost the past.
+    pub(super) has_failed: bool,
 }
 
 impl<'a> Expected<'a> {
@@ -33,7 +38,15 @@ impl<'a> Expected<'a> {
         let done = usize::try_from(counter / 2).expect("a number of steps");
         let under_way = (counter % 2 == 1).then(|| (&script.steps[done], &worlds[done + 1]));
         let Script { steps, driver, .. } = script;
-        Self { acknowledged: &worlds[done], under_way, done: &steps[..done], driver }
+        Self {
+            acknowledged: &worlds[done],
+            under_way,
+            done: &steps[..done],
+            driver,
+            worlds,
+            moments: driver.moments.lock().clone(),
+            has_failed: false,
+        }
     }
 }
 
@@ -47,7 +60,9 @@ pub(crate) fn check(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), Strin
 
 fn check_all(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
     let engine = expected.driver.open(disk).map_err(said("it does not open"))?;
-    let checked = check_store(&engine, disk, expected).and_then(|()| check_open(&engine, expected));
+    let checked = check_store(&engine, disk, expected)
+        .and_then(|()| check_open(&engine, expected))
+        .and_then(|found| super::past::check_clone(&engine, disk, expected, found));
     // Everything that was visible must survive another crash.
     disk.power_off();
     engine.close();

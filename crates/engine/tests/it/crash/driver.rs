@@ -21,6 +21,8 @@ pub(crate) struct Driver {
     pub(crate) scheduler: Option<Arc<Scheduler>>,
     /// The store of far collections. It needs a scheduler.
     pub(crate) store: Option<Arc<Store>>,
+    /// The time after each step of the last script.
+    pub(crate) moments: parking_lot::Mutex<Vec<u64>>,
 }
 
 impl Default for Driver {
@@ -33,7 +35,7 @@ impl Default for Driver {
         let mut spec = spec(Metric::L2);
         spec.segments.max_rows = 40;
         spec.segments.max_interval_s = 1_000_000;
-        Self { options, spec, scheduler: None, store: None }
+        Self { options, spec, scheduler: None, store: None, moments: Default::default() }
     }
 }
 
@@ -70,6 +72,14 @@ impl Driver {
         store.heal();
         // A node asks a store that has kept failing only once a second.
         scheduler.clock.even.advance(Duration::from_secs(1));
+    }
+
+    /// A time that lies after every write so far, and before all later ones.
+    pub(crate) fn moment(&self) -> u64 {
+        let Some(scheduler) = &self.scheduler else { return crate::fixture::moment() };
+        // The times that order commands run some microseconds ahead of a clock that stands.
+        scheduler.clock.even.advance(Duration::from_millis(1));
+        scheduler.clock.unix_micros() - 1
     }
 
     /// Begins a call that may wait, and returns the token that ends the wait.

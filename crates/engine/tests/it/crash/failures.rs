@@ -65,7 +65,7 @@ fn fail(script: &Script, worlds: &[World], disk: &SimDisk, played: Played) -> Re
             return Err(format!("the error does not say why: {error}"));
         }
     }
-    let expected = Expected::at(script, worlds, counter);
+    let expected = Expected { has_failed: true, ..Expected::at(script, worlds, counter) };
     if let Some(engine) = &engine {
         is_said |= reads_on(engine, &expected)?;
         is_said |= engine.failure().is_some();

@@ -103,6 +103,7 @@ fn every_kind_of_file_is_verified() {
         FileRole::ScalarIndexes,
         FileRole::Tombstones,
         FileRole::Requests,
+        FileRole::Past,
     ] {
         assert!(found.contains(&kind), "no {} among the files", kind.name());
     }

@@ -92,7 +92,8 @@ fn every_planted_bug_is_caught() {
         calls.entry(script.name).or_insert((*bug, Vec::new())).1.push(at);
         false
     };
-    let missed = Vec::from_iter(Bug::ALL.into_iter().filter(is_missed));
+    let missed =
+        Vec::from_iter(Bug::ALL.into_iter().chain([Bug::FlushForgetsDeadRows]).filter(is_missed));
     assert_eq!(missed, [], "bugs that the harness does not notice");
     calls.values().for_each(|(bug, calls)| check_without_bug(&script_of(*bug), calls));
 }

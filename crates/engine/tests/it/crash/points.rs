@@ -159,6 +159,11 @@ fn a_crash_at_any_call_of_far_segments_loses_nothing() {
 }
 
 #[test]
+fn a_crash_at_any_call_of_history_loses_nothing() {
+    say(&passes(&Script::history()));
+}
+
+#[test]
 fn every_kind_of_disk_call_is_made_by_some_script() {
     let mut total = [0; DiskCall::ALL.len()];
     let scripts = Script::all();

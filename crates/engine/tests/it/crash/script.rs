@@ -78,6 +78,7 @@ impl Script {
         let (engine, snapshots) = (None, Snapshots::default());
         let mut played = Played { engine, snapshots, done: 0, failed: None, said: Vec::new() };
         self.driver.store.iter().for_each(|store| store.replace(SimObjects::new(1)));
+        self.driver.moments.lock().clear();
         // After a failure at start the disk is good again.
         for _ in 0..2 {
             match self.driver.open(disk) {
@@ -105,6 +106,7 @@ impl Script {
                 played.failed = Some(error.to_string());
                 return played;
             }
+            self.driver.moments.lock().push(self.driver.moment());
             played.done += 1;
             counter.fetch_add(1, Ordering::SeqCst);
         }
@@ -324,11 +326,46 @@ impl Script {
         }
         steps.extend([Step::Retier("points", Tier::Near), Step::Pass(4, sound)]);
         steps.extend([Step::Retier("points", Tier::Far), Step::Flush("points")]);
-        steps.extend([Step::Drop("points"), Step::Pass(3, sound)]);
+        steps.extend([
+            Step::Drop("points"),
+            Step::Pass(3, sound),
+            Step::Undrop("points"),
+            Step::Erase("points"),
+        ]);
         let scheduler = Some(Scheduler::new(seed));
         let mut driver = Driver { scheduler, ..Driver::default() }.with_store(seed);
         driver.options.tiering.pack_after = Duration::ZERO;
         Self { name: "far: pack, update, bring back, sweep", steps, driver }
+    }
+
+    /// Clones, drops and erasures, between writes that end rows in memory and in files.
+    pub(crate) fn history() -> Self {
+        let mut steps = vec![Step::Create("points")];
+        for (round, copy) in (0..).zip(["copy-1", "copy-2"]) {
+            let base = round * 20;
+            steps.extend([
+                insert("points", base..base + 20, 0),
+                upsert("points", &[base, 1], round + 1),
+                Step::Flush("points"),
+            ]);
+            steps.extend([
+                delete("points", &range(base + 2..base + 9)),
+                Step::Clone("points", copy),
+                delete(copy, &[base]),
+            ]);
+            steps.extend([
+                Step::Compact("points"),
+                upsert("points", &[base + 9], 5),
+                Step::Drop("points"),
+            ]);
+            steps.extend([
+                Step::Restart(Stop::Power(Survivors::Nothing)),
+                Step::Undrop("points"),
+                delete("points", &[base + 10]),
+            ]);
+            steps.extend([upsert("points", &[base + 11], 6), Step::Erase("points")]);
+        }
+        Self::new("history: clone, drop, undrop, erase", steps)
     }
 
     /// Holds snapshots while their files are merged away, their collection is dropped and the node

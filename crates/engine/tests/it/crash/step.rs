@@ -2,6 +2,7 @@
 
 use super::change::{Change, EXTRA};
 use super::driver::Driver;
+use super::past::{erasure, undrop};
 use super::snapshots::Snapshots;
 use crate::blocking::Blocking as _;
 use std::time::Duration;
@@ -44,6 +45,10 @@ pub(crate) enum Step {
     Keep(&'static str),
     /// Restores a kept snapshot. The last field is the new collection's name.
     Restore(&'static str, &'static str),
+    /// Collection, the name of its clone.
+    Clone(&'static str, &'static str),
+    Undrop(&'static str),
+    Erase(&'static str),
     Restart(Stop),
 }
 
@@ -65,6 +70,7 @@ impl Step {
             self,
             Self::Flush(_)
                 | Self::Compact(_)
+                | Self::Erase(_)
                 | Self::Reindex(..)
                 | Self::Retier(..)
                 | Self::Pass(..)
@@ -86,13 +92,13 @@ impl Step {
                 let spec = CollectionSpec { name: (*name).to_owned(), ..driver.spec.clone() };
                 engine.create_collection("", spec, None).map(|_| ())
             }
-            Self::Drop(name) => engine.drop_collection("", name, None),
+            Self::Drop(name) => engine.drop_collection("", name, None).map(drop),
             Self::AddColumn(name, column, default) => {
                 let mut column = Column::scalar(EXTRA, *column, ScalarType::Int64, false);
                 column.default = Some(ScalarValue::Int(*default));
                 engine.add_column("", name, column, None).map(|_| ())
             }
-            Self::DropColumn(name, column) => engine.drop_column("", name, column, None),
+            Self::DropColumn(name, column) => engine.drop_column("", name, column, None).map(drop),
             Self::SetAlias(alias, name) => engine.set_alias("", alias, name, None).map(|_| ()),
             Self::DropAlias(alias) => engine.drop_alias("", alias, None),
             Self::Write { to, change, request } => {
@@ -126,6 +132,9 @@ impl Step {
             Self::Pin(of, name) => snapshots.pin(engine, of, name, &cancel),
             Self::Keep(name) => snapshots.keep(name),
             Self::Restore(name, to) => snapshots.restore(engine, name, to),
+            Self::Clone(of, to) => engine.collection("", of)?.clone_as(to, None, &cancel).map(drop),
+            Self::Undrop(name) => undrop(engine, name, name, &cancel).map(drop),
+            Self::Erase(name) => engine.erase(&erasure(name), &cancel).map(drop),
             Self::Restart(_) => panic!("a restart replaces the engine"),
         }
     }

@@ -38,7 +38,7 @@ pub(crate) fn counts(outcome: &WriteOutcome) -> WriteOutcome {
 }
 
 impl World {
-    /// Applies a step. `snapshots` holds the contents of each snapshot taken.
+    /// Applies a step. `snapshots` holds the contents of each snapshot taken, and of each drop.
     pub(crate) fn apply(
         &mut self,
         step: &Step,
@@ -49,7 +49,7 @@ impl World {
                 self.collections.entry((*name).to_owned()).or_default();
             }
             Step::Drop(name) => {
-                self.collections.remove(*name);
+                snapshots.extend(self.collections.remove(*name).map(|dropped| (*name, dropped)));
                 self.aliases.retain(|_, collection| collection != name);
             }
             Step::AddColumn(name, column, default) => {
@@ -79,8 +79,15 @@ impl World {
             Step::Restore(name, to) => {
                 self.collections.insert((*to).to_owned(), snapshots[name].clone());
             }
+            Step::Clone(of, to) => {
+                drop(self.collections.insert((*to).to_owned(), self.collections[*of].clone()))
+            }
+            Step::Undrop(name) => {
+                drop(self.collections.insert((*name).to_owned(), snapshots[name].clone()))
+            }
             Step::Flush(_)
             | Step::Compact(_)
+            | Step::Erase(_)
             | Step::Reindex(..)
             | Step::Retier(..)
             | Step::Pass(..)

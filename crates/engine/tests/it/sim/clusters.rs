@@ -19,6 +19,7 @@ mod links;
 mod mishaps;
 mod network;
 mod pairs;
+mod past;
 mod recoveries;
 mod rivals;
 mod run;
@@ -43,9 +44,14 @@ fn without_faults_a_cluster_grows_changes_and_stays_whole() {
 #[test]
 fn seeds_find_nothing() {
     let events = [clients::EVENTS, errands::EVENTS, faults::EVENTS, network::EVENTS, world::EVENTS];
-    let expected =
-        [&events.concat(), rivals::EVENTS, scaling::EVENTS, &Mishap::ALL.map(Mishap::event)]
-            .concat();
+    let expected = [
+        &events.concat(),
+        rivals::EVENTS,
+        &["clone of a moment"],
+        scaling::EVENTS,
+        &Mishap::ALL.map(Mishap::event),
+    ]
+    .concat();
     sweep("cluster of engines", 100, &expected, run);
 }
 

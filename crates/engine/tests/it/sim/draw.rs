@@ -69,6 +69,8 @@ impl Draw {
         let mut driver = Driver::default();
         let (options, spec) = (&mut driver.options, &mut driver.spec);
         options.random_seed = self.rng.random();
+        options.history.keep =
+            Duration::from_secs(if options.random_seed.is_multiple_of(3) { 10 } else { 86_400 });
         options.compaction = self.pick(&[Compaction::Automatic, Compaction::OnRequest]);
         options.log_max_bytes = self.pick(&[16 << 10, 1 << 30]);
         options.log_cache_bytes = self.pick(&[1 << 10, 1 << 20]);

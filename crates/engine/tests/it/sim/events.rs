@@ -27,6 +27,7 @@ pub(super) const EXPECTED: &[&str] = &[
     "failed sync", "failed append", "failed other call", "failed start", "shard opened late",
     "full disk", "clock jumps ahead", "clock jumps back", "pause",
     "reads checked", "graph walked",
+    "clone of a moment", "moment out of reach", "undo beside a write", "erase",
 ];
 
 /// Moves the scheduler's events into the trace.
@@ -94,6 +95,9 @@ pub(super) fn of_step(step: &Step) -> &'static str {
         Step::Retier(..) => "declared far",
         Step::Pass(..) => "time passes",
         Step::Pin(..) => "pin",
+        Step::Clone(..) => "clone",
+        Step::Undrop(_) => "undrop",
+        Step::Erase(_) => "erase",
         Step::Keep(_) => "keep",
         Step::Restore(..) => "restore",
         Step::Restart(Stop::Clean) => "clean restart",

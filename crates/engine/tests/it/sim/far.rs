@@ -91,6 +91,8 @@ impl Run<'_> {
     /// Waits until the store has one pack for each far segment, and no other.
     pub(super) fn wait_for_tidy_store(&mut self) {
         let Some(store) = self.driver.store.clone() else { return };
+        crate::crash::past::erase_all(&self.engine(), &self.driver.begin_call())
+            .expect("nothing fails");
         for seconds in 0.. {
             let tiers = tiers_of(&self.engine());
             let named = Named::on(&self.disk, &tiers);

@@ -37,6 +37,7 @@ impl Run<'_> {
             8 => self.disk.fail_call(1 + ahead),
             _ => {
                 self.disk.set_capacity(Some(self.disk.used_bytes() + 256 * ahead));
+                self.has_full_disk = true;
                 self.happen("full disk");
             }
         }
@@ -136,6 +137,9 @@ impl Run<'_> {
             }
         }
         self.disk.set_capacity(None);
+        if std::mem::take(&mut self.has_full_disk) {
+            self.lost_micros = self.driver.moment().max(self.latest_micros);
+        }
         self.driver.store.iter().for_each(|store| store.heal());
         // Work that was under way has complained about the lost disk.
         self.warnings.take();

@@ -18,12 +18,14 @@ use vicinal_types::{Ids, Result, SlotRange};
 #[derive(Default)]
 pub(super) struct Model {
     /// The contents after all requests before the open ones.
-    settled: World,
+    pub(super) settled: World,
+    /// Earlier contents with today's columns, each with its time.
+    pub(super) moments: Vec<(u64, World)>,
     /// The oldest request that is not acknowledged, and all later ones.
     pub(super) open: VecDeque<Request>,
     /// The collections, columns and aliases that were acknowledged. Its rows mean nothing.
     pub(super) shape: World,
-    snapshots: BTreeMap<&'static str, Collection>,
+    pub(super) snapshots: BTreeMap<&'static str, Collection>,
     /// Settled writes that have a request id, with their outcomes.
     pub(super) repeatable: Vec<(Step, WriteOutcome)>,
 }
@@ -152,7 +154,14 @@ impl Model {
         world
     }
 
+    pub(super) fn remember(&mut self, micros: u64) {
+        if self.moments.last().is_none_or(|(_, last)| *last != self.settled) {
+            self.moments.push((micros, self.settled.clone()));
+        }
+    }
+
     fn forget_dropped(&mut self) {
+        self.moments.iter_mut().for_each(|(_, then)| then.follow(&self.shape));
         let is_there = |to: &str| self.shape.collections.contains_key(to);
         self.repeatable.retain(|(step, _)| matches!(step, Step::Write { to, .. } if is_there(to)));
     }

@@ -53,6 +53,11 @@ pub(super) struct Run<'a> {
     pub(super) is_stopping: bool,
     /// The requests and removals of the store when it was last checked.
     pub(super) store_seen: (u64, usize),
+    /// The latest wall time so far, and the one up to which an erasure or a full disk may have cost the past.
+    pub(super) latest_micros: u64,
+    pub(super) lost_micros: u64,
+    /// Whether the disk was made full since the last start.
+    pub(super) has_full_disk: bool,
     snapshots: Snapshots,
     snapshot: Snapshot,
 }
@@ -84,6 +89,9 @@ impl<'a> Run<'a> {
             leaderless: BTreeSet::new(),
             is_stopping: false,
             store_seen: (0, 0),
+            latest_micros: 0,
+            lost_micros: 0,
+            has_full_disk: false,
             snapshots: Snapshots::default(),
             snapshot: Snapshot::Missing,
         }
@@ -97,6 +105,7 @@ impl<'a> Run<'a> {
         let change = Change::Insert(range(0..IDS * 2 / 3), 0);
         self.write(Step::Write { to: NAMES[0], change, request: None });
         for _ in 0..ACTIONS {
+            self.remember();
             self.act();
             self.collect();
             if self.disk.is_off() {
@@ -131,6 +140,7 @@ impl<'a> Run<'a> {
             (56..62, _) => self.plant_fault(),
             (62..64, _) => self.restart_somehow(),
             (64..67, _) => self.move_clock(),
+            (97.., Some(name)) if may_change => self.act_on_past(name),
             _ => {
                 let (steps, engine) = (self.draw.within(1..6), self.engine());
                 (0..steps).for_each(|_| self.scheduler.step(&engine));
@@ -146,6 +156,8 @@ impl<'a> Run<'a> {
                 self.call(Step::Compact(name));
             }
         }
+        self.remember();
+        self.clone_a_moment();
         self.wait_for_tidy_store();
         self.check_reads();
         self.end(Stop::Clean);
@@ -176,7 +188,7 @@ impl<'a> Run<'a> {
         assert!(has_cause && !is_grave, "{:?} without a cause: {error}", error.kind());
     }
 
-    fn write(&mut self, step: Step) {
+    pub(super) fn write(&mut self, step: Step) {
         self.happen(of_step(&step));
         let Some(answer) = self.send(&step) else { return };
         let may_be_refused = self.may_be_refused_late(&step);
@@ -243,7 +255,7 @@ impl<'a> Run<'a> {
     }
 
     /// Takes steps until every write has its answer.
-    fn wait_for_writes(&mut self) {
+    pub(super) fn wait_for_writes(&mut self) {
         self.scheduler.begin_call();
         while self.model.awaited() > 0 {
             self.scheduler.while_waiting(&self.engine());
@@ -321,7 +333,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    fn check_reads(&mut self) {
+    pub(super) fn check_reads(&mut self) {
         match self.read() {
             Ok(_) => self.happen("reads checked"),
             Err(error) => self.excuse(&error),

@@ -282,3 +282,87 @@ fn each_tenant_has_the_answers_of_its_own_collection() {
         (0..STEPS).fold(History::new(seed), History::step).check();
     }
 }
+
+#[test]
+fn clones_and_undos_have_the_rows_of_their_moments() {
+    use vicinal_engine::{Erasure, Slip, Undo};
+    let cancel = &Cancel::never();
+    for seed in 0..HISTORIES / 3 {
+        let (mut history, mut moments) = (History::new(seed), Vec::new());
+        let shape = history.shape;
+        let rows = |of: CollectionHandle| {
+            let get = Get { ids: shape.ids(0..50), columns: vec!["**".into()], partial_ok: false };
+            let of_tenant =
+                |tenant| of.clone().with_key(shape.key(tenant)).and_then(|of| of.get(&get, cancel));
+            Vec::from_iter(
+                (0..TENANTS).map(|tenant| format!("{:?}", of_tenant(tenant).expect("rows").rows)),
+            )
+        };
+        for step in 0..STEPS {
+            history = history.step(step);
+            moments.push((crate::fixture::moment(), rows(history.all())));
+        }
+        let (all, mut now) = (history.all(), rows(history.all()));
+        moments.shuffle(&mut history.random);
+        for (name, (micros, then)) in ["a", "b"].into_iter().zip(moments) {
+            all.clone_as(name, Some(micros), cancel).expect("a clone");
+            let clone = history.engine.collection("", name).expect("it was made");
+            assert_eq!(rows(clone.clone()), then, "seed {seed}");
+            assert_eq!(
+                clone.compact(cancel).map(|_| rows(clone)).expect("merges"),
+                then,
+                "seed {seed}"
+            );
+            now[0].clone_from(&then[0]);
+            for (filter, expected) in [(Some(filter(&shape.is(0))), now), (None, then.clone())] {
+                all.undo(&Undo { slip: Slip::Since(micros), filter, dry_run: false }, cancel)
+                    .expect("an undo");
+                assert_eq!(
+                    all.compact(cancel).map(|_| rows(all.clone())).expect("merges"),
+                    expected,
+                    "seed {seed}"
+                );
+            }
+            now = then;
+        }
+        let erasure = Erasure { key: Some(shape.key(0)), ..crate::crash::past::erasure(NAME) };
+        history.engine.erase(&erasure, cancel).expect("an erasure");
+        assert_eq!(rows(all), now, "seed {seed}");
+    }
+}
+
+#[test]
+fn an_erased_tenant_leaves_the_files_that_it_has_shared() {
+    use crate::history::files_with;
+    let (cancel, mut erased) = (&Cancel::never(), 0);
+    for history in
+        (0..HISTORIES / 3).map(History::new).filter(|of| of.shape.key == ScalarType::String)
+    {
+        let mut history = (0..STEPS).fold(history, History::step);
+        history.split();
+        let key = history.shape.key(0);
+        let has_key = || {
+            let vicinal_types::TenantKey::Str(text) = &key else { panic!("a string") };
+            !files_with(&history.disk, text.as_bytes()).is_empty()
+        };
+        history.engine.drop_collection("", "own0", None).expect("a drop");
+        history
+            .all()
+            .write_blocking(Write::DeleteWhere(filter(&history.shape.is(0))), None)
+            .expect("a delete");
+        // The filters of their writes name the tenant too.
+        (1..TENANTS)
+            .for_each(|tenant| _ = history.own(tenant).flush(false, cancel).expect("a flush"));
+        for name in ["own0", NAME] {
+            assert!(has_key());
+            let erasure = vicinal_engine::Erasure {
+                key: Some(key.clone()),
+                ..crate::crash::past::erasure(name)
+            };
+            erased += history.engine.erase(&erasure, cancel).expect("an erasure").segments;
+        }
+        assert!(!has_key(), "seed {}", history.seed);
+        (1..TENANTS).for_each(|tenant| history.check_tenant(tenant));
+    }
+    assert!(erased > 0);
+}

@@ -3,7 +3,7 @@
 use super::records::{LANES, Outlook};
 use super::*;
 use crate::{Accelerator as _, Faults, Known, NearRows, Scratch, SimulatedAccelerator, TopK};
-use vicinal_types::{Bitmap, ElementType, Metric, VectorType};
+use vicinal_types::{ElementType, Metric, VectorType};
 
 const ROWS: usize = 3_000;
 const DIM: usize = 48;
@@ -52,21 +52,14 @@ fn record(graph: &Graph, vertex: u32) -> &[u8] {
 
 #[test]
 fn every_vertex_can_be_reached_from_the_root() {
-    let vectors = data(Metric::L2);
-    let graph = build(&vectors);
-    let mut reached = Bitmap::new(ROWS);
-    let mut open = vec![0_u32];
-    reached.insert(0);
-    while let Some(vertex) = open.pop() {
-        let mut lanes = short::Lanes::default();
-        let block = layout(&graph).widened(record(&graph, vertex), 0, &mut lanes);
-        for lane in 0..LANES {
-            if block.adds[lane] < f32::INFINITY && reached.insert(block.ids[lane]) {
-                open.push(block.ids[lane]);
-            }
-        }
-    }
-    assert_eq!(reached.count(), ROWS);
+    let mut graph = build(&data(Metric::L2));
+    let lost = |graph: &Graph| graph.unreachable_rows(&mut || Ok(())).map(|lost| lost.count());
+    assert_eq!(lost(&graph), Ok(0));
+    let mut cut = Hot::zeroed(graph.records.len()).expect("memory");
+    let root = layout(&graph).bytes;
+    cut.bytes_mut()[root..].copy_from_slice(&graph.records[root..]);
+    graph.records = cut.freeze();
+    assert_eq!(lost(&graph), Ok(ROWS - 1), "the root has lost its links");
 }
 
 #[test]

@@ -103,6 +103,7 @@ fn lost_vertices_are_linked_without_losing_others() {
     let targets: Vec<u32> = (0..4).map(|step| (entry + 1 + step) % 500).collect();
     hnsw.ground = Words::aligned(500 * degree, (0..500 * degree).map(|at| targets[at % degree]));
     assert_eq!(repair::reachable(&hnsw), 5);
+    assert_eq!(hnsw.unreachable_rows(&mut || Ok(())).map(|lost| lost.count()), Ok(495));
     repair::connect(&mut hnsw, &vectors, &Cancel::never()).expect("not stopped");
     assert_eq!(repair::reachable(&hnsw), 500);
 }

@@ -33,7 +33,9 @@ pub(super) fn needed(service: &str, method: &str) -> Right {
         }
         ("Rows", "Embed") => Right::Write,
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "DropTenant" | "Flush") => Right::Write,
-        ("Collections" | "Snapshots" | "Store" | "Trials", _) | (_, "Stats") => Right::Manage,
+        ("Collections" | "Snapshots" | "Store" | "Trials" | "History", _) | (_, "Stats") => {
+            Right::Manage
+        }
         _ => panic!("say which right {service}.{method} needs"),
     }
 }

@@ -50,6 +50,19 @@ impl ShardFiles<'_> {
                 body.requests_file = None;
             }
         }
+        for (name, number) in body.past_files() {
+            let path = self.dir.join(name);
+            let checked =
+                SectionFile::open(&**disk, &path, number).and_then(|file| file.verify_all());
+            if let Some(error) = checked
+                .err()
+                .map(Error::from)
+                .filter(|of| of.kind() == vicinal_types::ErrorKind::Corrupt)
+            {
+                lost.push(format!("the past is cut short: {error}"));
+                files.push(path);
+            }
+        }
         if lost.is_empty() {
             return Ok(lost);
         }

@@ -101,6 +101,7 @@ impl Files {
         let mut body = self.link_files(dir)?;
         body.segments.iter_mut().for_each(|entry| entry.tombstones = entries.remove(&entry.id));
         body.set_applied(position);
+        body.confirm_past();
         body.next_file += COUNTER_LEAD;
         body.needs.is_far |= layout.merges.iter().any(|step| step.is_far);
         (body.splits, body.layout) = (splits, body.fence.as_ref().map(|_| layout));
@@ -120,6 +121,13 @@ impl Files {
             let (from, name) = (self.path(kind, file), file_name(kind, file));
             self.disk.link(&from, &into.join(name)).map_err(|error| unusable(&from, error))?;
         }
-        Ok(manifest.body.clone())
+        let mut body = manifest.body.clone();
+        let mut names = Vec::from_iter(body.past_files().into_iter().map(|(name, _)| name));
+        // The past holds up no split.
+        names.retain(|name| self.disk.link(&self.dir.join(name), &into.join(name)).is_err());
+        body.past
+            .iter_mut()
+            .for_each(|past| past.lose(|name| names.contains(name), self.base.clock.unix_micros()));
+        Ok(body)
     }
 }

@@ -31,6 +31,9 @@ pub(super) struct Lent {
 pub(crate) struct Described {
     pub(crate) manifest: serde_json::Value,
     pub(crate) files: Vec<FileInfo>,
+    /// They stand apart, because earlier releases refuse a list with files that they do not know.
+    #[serde(default)]
+    pub(crate) past_files: Vec<FileInfo>,
 }
 
 /// The answer to [`FileRequest::Pin`], once the files are pinned.
@@ -45,8 +48,9 @@ impl Files {
     /// Lets other nodes fetch pinned files for as long as the pin lives.
     pub(crate) fn offer_files(&self, pinned: &Arc<PinnedShard>) -> Described {
         self.lent.lock().pins.push(Arc::downgrade(pinned));
-        let files = pinned.files.iter().map(|(name, file)| FileInfo::of(name, file)).collect();
-        Described { manifest: pinned.state.clone(), files }
+        let [files, past_files] = [&pinned.files, &pinned.past_files]
+            .map(|files| files.iter().map(|(name, file)| FileInfo::of(name, file)).collect());
+        Described { manifest: pinned.state.clone(), files, past_files }
     }
 
     /// Answers a request for files. `pin_from` pins them if they hold the log up to an index.
@@ -101,8 +105,10 @@ impl Files {
         let range = range().filter(|_| bytes <= CHUNK_BYTES).ok_or_else(|| {
             Error::invalid(format!("a chunk of {bytes} bytes at {offset} is beyond the limits"))
         })?;
-        if let Some((pin, place)) = self.pinned_file(name) {
-            return Ok(encode_chunk(offset, pin.files[place].1.part(range)?));
+        let pins: Vec<_> = self.lent.lock().pins.iter().filter_map(Weak::upgrade).collect();
+        let mut pinned = pins.iter().flat_map(|pin| pin.files.iter().chain(&pin.past_files));
+        if let Some((_, file)) = pinned.find(|(known, _)| known == name) {
+            return Ok(encode_chunk(offset, file.part(range)?));
         }
         self.named_file(name)?;
         let (path, mut data) = (self.dir.join(name), vec![0; range.len()]);
@@ -125,14 +131,6 @@ impl Files {
             }
         }
         checked
-    }
-
-    fn pinned_file(&self, name: &str) -> Option<(Arc<PinnedShard>, usize)> {
-        let pins: Vec<_> = self.lent.lock().pins.iter().filter_map(Weak::upgrade).collect();
-        pins.into_iter().find_map(|pin| {
-            let place = pin.files.iter().position(|(known, _)| known == name)?;
-            Some((pin, place))
-        })
     }
 
     /// The number of a file that the manifest names. No other name becomes a path.

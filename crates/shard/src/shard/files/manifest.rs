@@ -3,6 +3,10 @@
 //! Everything written up to `applied` is in the files that it names; the log
 //! holds the rest. A file that it does not name is a leftover.
 
+mod past;
+
+pub(crate) use past::{Cause, NotesEntry, Past, PastSegment, latest_by};
+
 use super::id_range::IdRange;
 use super::index_entry::IndexEntry;
 use super::layout::Layout;
@@ -38,6 +42,7 @@ impl Manifest {
         body.needs.is_far = is_far;
         let mut choices = body.segments.iter().flat_map(|segment| &segment.choices);
         body.needs.is_truncated = choices.any(|chosen| chosen.spec.dimensions > 0);
+        body.confirm_past();
         self.store.commit(&body.encode())?;
         self.body = body;
         Ok(())
@@ -75,6 +80,12 @@ pub(crate) struct Body {
     /// The splits up to the applied position. The catalogue's `needs` cover them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) splits: Vec<PastSplit>,
+    /// Releases that do not know it take its files for leftovers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) past: Option<Past>,
+    /// What the maker of a [branch](super::Branch) keeps with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) label: Option<serde_json::Value>,
     #[serde(flatten)]
     later: Later,
 }
@@ -140,6 +151,7 @@ pub(crate) enum FileKind {
     Postings,
     Tombstones,
     Requests,
+    Notes,
 }
 
 /// The position up to which a manifest's files hold every write.
@@ -168,6 +180,8 @@ impl Body {
             fence: None,
             layout: None,
             splits: Vec::new(),
+            past: None,
+            label: None,
             later: Later::new(),
         }
     }
@@ -178,6 +192,7 @@ impl Body {
     /// `Corrupt` if the document is malformed, `Invalid` if a later version wrote it.
     pub(crate) fn decode(bytes: &[u8], dir: &Path) -> Result<Self> {
         document::decode(&format!("the manifest in {}", dir.display()), bytes)
+            .map(Self::without_stale_past)
     }
 
     /// The document.
@@ -215,10 +230,10 @@ impl Body {
 
     /// The names of all files in the manifest.
     pub(crate) fn file_names(&self) -> Vec<String> {
-        self.files().into_iter().map(|(name, _)| name).collect()
+        self.files().into_iter().chain(self.past_files()).map(|(name, _)| name).collect()
     }
 
-    /// All files in the manifest, with their numbers.
+    /// All files in the manifest but for the past, with their numbers.
     pub(crate) fn files(&self) -> Vec<(String, u64)> {
         let requests = self.requests_file.map(|file| (FileKind::Requests, file));
         let files = self.segments.iter().flat_map(SegmentEntry::files).chain(requests);
@@ -315,6 +330,7 @@ pub(crate) fn file_name(kind: FileKind, file: u64) -> String {
         FileKind::Postings => "postings",
         FileKind::Tombstones => "tombstones",
         FileKind::Requests => "requests",
+        FileKind::Notes => "writes",
     };
     format!("{file:08}.{ending}")
 }

@@ -1,6 +1,7 @@
 //! Keeps a shard's durable files readable while they are copied.
 
 use super::Files;
+use super::manifest::Body;
 use vicinal_storage::{LogPosition, SectionFile};
 use vicinal_tier::Hold;
 use vicinal_types::{Error, Result};
@@ -11,6 +12,8 @@ pub struct PinnedShard {
     pub state: serde_json::Value,
     /// The files by name.
     pub files: Vec<(String, SectionFile)>,
+    /// The files of the past, if they were asked for.
+    pub(crate) past_files: Vec<(String, SectionFile)>,
     /// Rows in the files that are not deleted.
     pub rows: u64,
     /// The files hold every write up to here.
@@ -31,6 +34,11 @@ impl Files {
     /// # Errors
     /// `Corrupt` for the first damaged file.
     pub fn pin(&self) -> Result<PinnedShard> {
+        self.pin_with(|body| body.past = None)
+    }
+
+    /// Like [`pin`](Self::pin), with the past as far as `edit` leaves it.
+    pub(crate) fn pin_with(&self, edit: impl FnOnce(&mut Body)) -> Result<PinnedShard> {
         self.base.view().check_whole()?;
         self.check_manifest()?;
         let manifest = self.manifest.lock();
@@ -39,12 +47,22 @@ impl Files {
             let file = SectionFile::open(&*self.disk, &self.dir.join(&name), number);
             files.push((name, file.map_err(Error::from)?));
         }
-        let state = serde_json::to_value(&manifest.body);
+        let mut body = manifest.body.clone();
+        edit(&mut body);
+        // The receiver's horizon moves beyond those that cannot be opened.
+        let open = |(name, number): (String, u64)| {
+            SectionFile::open(&*self.disk, &self.dir.join(&name), number)
+                .ok()
+                .map(|file| (name, file))
+        };
+        let past_files = body.past_files().into_iter().filter_map(open).collect();
+        let state = serde_json::to_value(&body);
         let state = state.expect("numbers and lists are always JSON");
         let (rows, position) = (manifest.body.live_count(), manifest.body.applied());
         let background = self.base.background.upgrade();
         let hold = |name| Some(background.as_ref()?.tiers().hold(name));
-        let _holds = manifest.body.packs().filter_map(|pack| hold(&pack.name)).collect();
-        Ok(PinnedShard { state, files, rows, position, _holds })
+        let _holds =
+            body.packs().chain(body.past_packs()).filter_map(|pack| hold(&pack.name)).collect();
+        Ok(PinnedShard { state, files, past_files, rows, position, _holds })
     }
 }

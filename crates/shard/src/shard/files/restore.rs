@@ -33,7 +33,7 @@ pub fn staged_names(
 ) -> Result<(BTreeSet<String>, LogPosition)> {
     let body = decode_state(state, dir)?;
     body.check_numbers()?;
-    Ok((body.file_names().into_iter().collect(), body.applied()))
+    Ok((body.files().into_iter().map(|(name, _)| name).collect(), body.applied()))
 }
 
 /// Whether a shard's state shows that it had replicas. Earlier releases cannot restore it.
@@ -87,7 +87,9 @@ pub fn check_staged(
     schema: &Schema,
     state: &serde_json::Value,
 ) -> Result<()> {
-    let body = decode_state(state, dir)?.without_replicas();
+    let mut body = decode_state(state, dir)?.without_replicas();
+    // An earlier release copies this field into a snapshot, but not its files.
+    body.past = None;
     let mut opened = body.clone();
     // The files belong to no shard yet.
     let damaged = open_state(&**disk, (ShardId::default(), dir), schema, &mut opened).damaged;
@@ -135,7 +137,7 @@ pub fn install(
 
 impl Body {
     /// The manifest for a restored shard, which begins alone whatever its origin was.
-    fn without_replicas(mut self) -> Self {
+    pub(super) fn without_replicas(mut self) -> Self {
         (self.fence, self.layout) = (None, None);
         let has_packs = self.packs().next().is_some();
         self.needs.is_far = has_packs;

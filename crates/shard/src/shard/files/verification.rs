@@ -72,8 +72,15 @@ impl ShardFiles<'_> {
             let problem = RequestWindow::read(&*findings.disk, &path, file).err();
             findings.file(path, FileRole::Requests, problem.map(|error| error.to_string()));
         }
+        // A start moves the horizon beyond those that are missing.
+        let there = findings.names(self.dir)?;
+        for (name, file) in body.past_files().into_iter().filter(|(name, _)| there.contains(name)) {
+            let path = self.dir.join(name);
+            let problem = check_sections(findings, &path, file).err();
+            findings.file(path, FileRole::Past, problem);
+        }
         let named = [body.file_names(), other_files, vec![SEED_DIRECTORY.to_owned()]].concat();
-        for name in findings.names(self.dir)? {
+        for name in there {
             let is_known =
                 named.contains(&name) || (name.starts_with("MANIFEST-") && !name.ends_with(".tmp"));
             if !is_known {

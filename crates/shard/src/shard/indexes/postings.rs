@@ -119,7 +119,7 @@ impl Indexes {
     }
 
     /// Replaces the file of an index in the manifest, and removes the one that is left over.
-    pub(super) fn name_postings(
+    pub(crate) fn name_postings(
         &self,
         segment: &SegmentFile,
         index: ColumnId,

@@ -126,7 +126,7 @@ impl Indexes {
 
     /// Names the file in the manifest, then publishes it to searches. `None` removes the current
     /// file.
-    fn install_scalar_indexes(
+    pub(crate) fn install_scalar_indexes(
         &self,
         view: &SealedView,
         built: Option<(u64, ScalarIndexes)>,

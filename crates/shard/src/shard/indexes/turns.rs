@@ -47,6 +47,8 @@ pub(super) struct Turns {
     open: BTreeMap<SegmentId, Arc<Mutex<Turn>>>,
     /// Segments whose choices came from another replica. They are not questioned here.
     taken: BTreeSet<SegmentId>,
+    /// Segments whose next index is not fetched.
+    distrusted: BTreeSet<SegmentId>,
     /// When this replica first looked for lacking indexes.
     began: Option<Instant>,
 }
@@ -111,6 +113,11 @@ impl Indexes {
     /// Whether the choices of a segment came from another replica.
     pub(super) fn has_taken_choices(&self, segment: SegmentId) -> bool {
         self.base.peers().is_some() && self.turns.lock().taken.contains(&segment)
+    }
+
+    /// Has this replica build a segment's next index, since the others have copies of a flawed one.
+    pub(crate) fn distrust_others(&self, segment: SegmentId) {
+        self.turns.lock().distrusted.insert(segment);
     }
 
     pub(crate) fn note_taken_choices(&self, segment: SegmentId) {
@@ -229,7 +236,11 @@ impl Indexes {
             digest,
             readiness,
             is_mine: false,
-            fetches: 0,
+            fetches: if self.turns.lock().distrusted.remove(&file.id) {
+                FAILED_FETCHES_MAX
+            } else {
+                0
+            },
             round: Round::Due(now),
         };
         let mut turns = self.turns.lock();

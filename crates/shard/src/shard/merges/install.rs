@@ -2,6 +2,7 @@
 
 use super::Merges;
 use super::output::{Input, Output};
+use crate::shard::files::Addition;
 use crate::shard::files::{
     Body, FileKind, IdRange, IndexEntry, MergeStep, MovedRun, SegmentEntry, TombstonesEntry,
 };
@@ -21,6 +22,10 @@ impl Merges {
         output: Option<Output>,
         files: &mut Vec<PathBuf>,
     ) -> Result<u64> {
+        let mut past = Addition::default();
+        let added = inputs.iter().try_for_each(|input| self.write_ended(input, &mut past));
+        files.extend(past.paths.iter().cloned());
+        added?;
         let _sealing = self.files.lock_sealing();
         if step.is_none() {
             self.check_undecided()?;
@@ -41,7 +46,7 @@ impl Merges {
         let tombstones = self.write_carried(&carried, files)?;
         let entry = output.as_ref().map(|output| entry(output, tombstones));
         let written = output.as_ref().map_or(0, Output::bytes);
-        let obsolete = self.name_merge((inputs, step), entry)?;
+        let obsolete = self.name_merge(inputs, step, entry, &past)?;
         let far = output.as_ref().and_then(|output| output.sealed.rows.far.clone());
         let replaced = self.show_merge(inputs, output);
         if let Some((far, tiers)) = far.zip(self.base.tiers()) {
@@ -51,7 +56,7 @@ impl Merges {
         step.inspect(|step| self.forget_merge(&step.inputs));
         self.files.retire(&replaced);
         drop(replaced);
-        self.files.remove(&obsolete);
+        self.files.remove_unless_named(obsolete);
         let read = inputs.iter().map(Input::bytes).sum();
         metrics::counter!("vicinal_compaction_read_bytes_total").increment(read);
         metrics::counter!("vicinal_compaction_written_bytes_total").increment(written);
@@ -74,12 +79,14 @@ impl Merges {
     /// Records the merge in one manifest edit. Returns the files that are now obsolete.
     fn name_merge(
         &self,
-        (inputs, step): (&[Input], Option<&MergeStep>),
+        inputs: &[Input],
+        step: Option<&MergeStep>,
         entry: Option<SegmentEntry>,
+        past: &Addition,
     ) -> Result<Vec<PathBuf>> {
         let moved = moved_runs(&self.base.state.read(), inputs);
         // Index builds may have added files since, so change only this merge's entries.
-        self.files.commit(|body| {
+        self.files.commit_past(past, |body| {
             let is_input = |id: SegmentId| replaces(inputs, id);
             let replaced = body.segments.iter().filter(|entry| is_input(entry.id));
             let obsolete = replaced

@@ -26,6 +26,8 @@ pub(super) struct Input {
     kept: Vec<u32>,
     /// The run of the tenant that moves out. The segment then stays.
     pub(super) run: Option<Range<u32>>,
+    /// The tombstones of the rows that are left out.
+    pub(super) ended: Vec<Tombstone>,
 }
 
 /// The new segment, durable but not yet in the manifest.
@@ -73,11 +75,10 @@ impl Input {
         let of_run = |run: &Range<u32>| Bitmap::of_range(run.start as usize..run.end as usize, len);
         let mut live = run.as_ref().map_or_else(|| Bitmap::full(len), of_run);
         moved.iter().cloned().flatten().for_each(|row| _ = live.remove(row));
-        for tombstone in deleted {
-            live.remove(tombstone.row);
-        }
+        let ended =
+            deleted.iter().copied().filter(|tombstone| live.remove(tombstone.row)).collect();
         let kept = live.iter().collect();
-        Self { view, live, kept, run }
+        Self { view, live, kept, run, ended }
     }
 
     pub(super) fn id(&self) -> SegmentId {

@@ -37,7 +37,7 @@ pub(super) struct Incoming {
     pub(super) staged: Option<Staged>,
     /// The seed's data and the way to stop the work on it. One job at a time uses the folder.
     running: Option<(Bytes, Cancel)>,
-    has_folder: bool,
+    pub(super) has_folder: bool,
     asked_at: Instant,
     /// When and why the last attempt failed.
     failure: Option<(Instant, String)>,
@@ -94,7 +94,16 @@ impl Shard {
         drop(incoming);
         let shard = Arc::clone(self);
         let done = transfers::Reply::new(move |outcome| shard.end_attempt(outcome));
-        let (shard, from, missing) = (Arc::clone(self), sent.node, sent.shard.files);
+        let (shard, from, mut missing) = (Arc::clone(self), sent.node, sent.shard.files);
+        let bytes = missing.iter().chain(&sent.shard.past_files).map(|file| file.bytes).sum();
+        if self
+            .base
+            .background
+            .upgrade()
+            .is_some_and(|all| all.disk_room().has_room_for_past(bytes))
+        {
+            missing.extend(sent.shard.past_files);
+        }
         let attempt = Attempt { shard, from, body, missing, fetched: 0, cancel, done };
         self.base.on_worker(move || attempt.begin(keeps_nothing));
         Ok(Staging::Later)
@@ -267,6 +276,13 @@ impl Attempt {
             Ok(()) => self.fetched += 1,
             // The seed opens without it, and the index is then built again.
             Err(error) if error.kind() == ErrorKind::Corrupt && is_index(name) => {
+                self.missing.remove(self.fetched);
+            }
+            // The horizon moves beyond it.
+            Err(error)
+                if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Exhausted)
+                    && self.body.files().iter().all(|(needed, _)| needed != name) =>
+            {
                 self.missing.remove(self.fetched);
             }
             Err(error) => return self.done.send(Err(error)),

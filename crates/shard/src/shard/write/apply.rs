@@ -3,6 +3,7 @@
 use super::far_values::Lacking;
 use super::fence::Fence;
 use super::live_rows::{Applied, Existing, existing, passing};
+use super::notes::{WriteKind, WriteNote};
 use super::requests::Digest;
 use super::state::State;
 use super::update::{apply_update, find};
@@ -38,6 +39,21 @@ impl Write {
     /// Whether it comes from a request, and not from the shard's leader.
     fn is_of_rows(&self) -> bool {
         !matches!(self, Self::Fence(_) | Self::Layout(_) | Self::Split(_))
+    }
+
+    /// Its note for the past, without the count of rows.
+    fn note(&self, index: u64, micros: u64) -> Option<WriteNote> {
+        let (kind, has_filter) = match self {
+            Self::Rows { kind: Kind::Insert, .. } => (WriteKind::Insert, false),
+            Self::Rows { guard, .. } => (WriteKind::Upsert, guard.replaced.is_some()),
+            Self::Delete { .. } => (WriteKind::Delete, false),
+            Self::DeleteWhere(_) => (WriteKind::Delete, true),
+            Self::Update(update) => {
+                (WriteKind::Update, matches!(update.rows, UpdatedRows::Where { .. }))
+            }
+            Self::Fence(_) | Self::Layout(_) | Self::Split(_) => return None,
+        };
+        Some(WriteNote { index, micros, ended: 0, kind, has_filter })
     }
 
     /// The filters that decide which rows it changes.
@@ -228,16 +244,11 @@ impl Shard {
             self.check_schema(envelope, &write, schema)?;
         }
         state.filtered(index, write.filters());
+        let note = write.note(index, envelope.time.wall_micros);
         let mut outcome = match write {
             Write::Rows { kind, chunk, nulls, guard } => {
                 let (outcome, kept) = apply_rows(state, index, kind, &chunk, &guard);
-                if kept.len() == chunk.len() as usize && nulls.is_empty() {
-                    state.append(*chunk, schema);
-                } else {
-                    nulls
-                        .split(&chunk.rows, kept)
-                        .for_each(|rows| state.append(Chunk::new(rows), schema));
-                }
+                append(state, *chunk, kept, &nulls, schema);
                 outcome
             }
             Write::Delete { ids, guard } => apply_delete(state, index, &ids, &guard),
@@ -261,6 +272,8 @@ impl Shard {
             Write::Split(split) => self.apply_split(state, position, split),
             Write::Layout(text) => self.apply_layout(state, position, &text)?,
         };
+        let ended = u32::try_from(outcome.replaced + outcome.deleted).unwrap_or(u32::MAX);
+        state.notes.extend(note.map(|note| WriteNote { ended, ..note }));
         if let Some(request) = envelope.request {
             state.requests.forget(state.durable);
             state.requests.insert(index, (request, digest), &outcome);
@@ -354,6 +367,15 @@ fn apply_rows(
         outcome.deleted += 1;
     }
     (outcome, kept)
+}
+
+/// Adds the kept rows of a write to the growing segments.
+fn append(state: &mut State, chunk: Chunk, kept: Vec<u32>, nulls: &NullVectors, schema: &Schema) {
+    if kept.len() == chunk.len() as usize && nulls.is_empty() {
+        state.append(chunk, schema);
+    } else {
+        nulls.split(&chunk.rows, kept).for_each(|rows| state.append(Chunk::new(rows), schema));
+    }
 }
 
 /// Deletes rows by id. Expired rows are removed too, but count as already gone.

@@ -1,6 +1,7 @@
 //! The writer's state of a shard's segments.
 
 use super::deletions::Deletions;
+use super::notes::WriteNote;
 use super::requests::RequestWindow;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -27,6 +28,8 @@ pub(crate) struct State {
     pub(crate) damaged: Vec<String>,
     /// Outcomes of writes with request ids.
     pub(crate) requests: RequestWindow,
+    /// The writes that the manifest's files lack, oldest first.
+    pub(crate) notes: Vec<WriteNote>,
     /// The last applied entry.
     pub(crate) applied: LogPosition,
     /// The manifest's files hold every write up to this Raft index. After a crash, later writes are
@@ -114,6 +117,7 @@ impl State {
             damaged,
             requests,
             applied,
+            notes: Vec::new(),
             durable: applied.index,
             last_extended: [0; _],
             last_uncarried: 0,
@@ -308,12 +312,16 @@ impl State {
         self.memory.iter().map(MemorySegment::id_map_bytes).sum()
     }
 
-    /// Bytes of tombstones and remembered requests.
+    /// Bytes of tombstones, remembered requests and notes of writes.
     pub(crate) fn history_bytes(&self) -> usize {
         let of_segment = |segment: &SealedState| {
             let live = segment.view.live.as_ref().map_or(0, |live| live.len() / 8);
             segment.tombstones.capacity() * size_of::<Tombstone>() + live
         };
-        self.sealed.iter().map(of_segment).sum::<usize>() + self.requests.bytes()
+        let early: usize = self.memory.iter().map(|of| size_of_val(&of.early_tombstones[..])).sum();
+        self.sealed.iter().map(of_segment).sum::<usize>()
+            + self.requests.bytes()
+            + early
+            + size_of_val(&self.notes[..])
     }
 }

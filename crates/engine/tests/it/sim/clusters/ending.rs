@@ -26,6 +26,8 @@ impl Run {
         self.settle();
         self.resolve_early_writes();
         self.flush();
+        self.clone_a_moment();
+        self.erase();
         self.wait_for_tidy_store();
         // A replica with slow jobs may still have all merges of a compaction before it.
         let is_even = |world: &mut World| world.is_whole() && world.is_even();
@@ -119,7 +121,7 @@ impl World {
     }
 
     /// Whether every node says so. Asking is costly, so it is done only now and then.
-    fn is_whole(&mut self) -> bool {
+    pub(super) fn is_whole(&mut self) -> bool {
         let members = self.members();
         let is_whole = |status: ClusterStatus| {
             let mut replicas = status.shards.iter().flat_map(|shard| &shard.replicas);

@@ -122,7 +122,7 @@ impl Attempt {
                 let (spec, mode) = (declaration.spec(&self.spec), ApplyMode::default());
                 return engine.apply_collection("", spec, mode, request).map(Effect::Applied);
             }
-            Errand::Drop(name) => engine.drop_collection("", name, request)?,
+            Errand::Drop(name) => engine.drop_collection("", name, request).map(drop)?,
             Errand::DropKey => {
                 // The engine does not read the records. Each version stands for another key.
                 let version = engine.access_version();
@@ -133,7 +133,7 @@ impl Attempt {
                 let id = engine.add_column("", NAME, column.clone(), request)?;
                 return Ok(Effect::Added(Column { id, ..column.clone() }));
             }
-            Errand::DropColumn(name) => engine.drop_column("", NAME, name, request)?,
+            Errand::DropColumn(name) => engine.drop_column("", NAME, name, request).map(drop)?,
             Errand::Flush => engine.flush("", NAME, false, &self.cancel).map(drop)?,
             Errand::Compact => engine.compact("", NAME, &self.cancel).map(drop)?,
             Errand::Retier(_, columns) | Errand::Scale(.., columns) => {

@@ -106,6 +106,8 @@ impl Host {
         if tiering.objects.is_some() {
             self.paces.push((JobKind::Store, draw.pick(&[1, 1, 5])));
             tiering.cache = Some(Arc::new(self.cache.clone()));
+        } else {
+            self.paces.push((JobKind::Store, 1));
         }
         let port = Arc::new(self.port.clone());
         let cluster = ClusterOptions {

@@ -3,6 +3,7 @@
 //! In every second run the network is partly broken for a while.
 
 mod actions;
+mod past;
 
 use super::errands::Errand;
 use super::network::Millis;
@@ -42,6 +43,8 @@ struct Pair {
     collection: CollectionId,
     has_cut: bool,
     snapshot: Kept,
+    /// A time at which it had just its first rows, and the write that has replaced them since.
+    slip: (u64, Vec<(ShardId, u64)>),
     state: Arc<Mutex<State>>,
 }
 
@@ -60,6 +63,9 @@ struct State {
     /// The shards that a give-up was asked for. Its outcome may have stayed unknown.
     doomed: Vec<(ShardId, SlotRange)>,
     restored: Option<CollectionId>,
+    /// The drop that has kept everything.
+    kept: Option<u64>,
+    is_undone: bool,
     /// The nodes that a recovery goes on with, once the power has failed.
     survivors: Vec<NodeId>,
     /// The slots that any node knew for each shard at that time.
@@ -70,6 +76,7 @@ impl Pair {
     /// Four nodes with a store, and a collection with rows in files and in its logs.
     fn new(seed: u64, actions: [Action; 2]) -> Arc<Self> {
         let run = Run::with(Draw::far(seed), Setting::Calm);
+        run.0.lock().options.history.keep = std::time::Duration::from_secs(86_400);
         let joins = [(); 3].map(|()| Errand::Join(run.0.lock().new_address()));
         run.pass(100);
         run.engine(1).hold_level(13).expect("nothing needs more");
@@ -86,6 +93,7 @@ impl Pair {
         insert(&run.engine(1), &range(0..ROWS), 0).expect("rows");
         let snapshot = take(&run.engine(1));
         let collection = run.engine(1).collection("", NAME).expect("it was made").id;
+        let slip = past::slip(&run);
         let state = State { sent: ROWS, ..State::default() };
         run.pass(1_000);
         let mut world = run.0.lock();
@@ -96,7 +104,7 @@ impl Pair {
             .for_each(|(_, pace)| *pace = draw.pick(&[1, 1, 5]));
         let (has_cut, state) = (draw.one_in(2), Arc::new(Mutex::new(state)));
         drop(world);
-        Arc::new(Self { run, actions, collection, has_cut, snapshot, state })
+        Arc::new(Self { run, actions, collection, has_cut, snapshot, slip, state })
     }
 
     fn play(self: &Arc<Self>) {
@@ -195,12 +203,19 @@ impl Pair {
         let schema = spec(Metric::L2).schema;
         due.retain(|id| !lost.iter().any(|slots| slots.contains(slot_of(*id, &schema))));
         match find(&engine, self.collection) {
-            Some(collection) => self.check_rows(&collection, &due, sent),
-            None => assert!(self.actions.contains(&Action::Drop), "the collection is gone"),
+            Some(collection) => {
+                self.check_undone(&collection);
+                self.check_rows(&collection, &due, sent);
+            }
+            None => assert!(self.drops(), "the collection is gone"),
         }
         if let Some(restored) = restored.and_then(|id| find(&engine, id)) {
             due.retain(|id| *id < ROWS);
-            self.check_rows(&restored, &due, ROWS);
+            let has_later_rows = self.actions.contains(&Action::Undrop);
+            if !has_later_rows {
+                self.check_first_forms(&restored);
+            }
+            self.check_rows(&restored, &due, if has_later_rows { sent } else { ROWS });
         }
     }
 

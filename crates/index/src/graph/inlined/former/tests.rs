@@ -95,6 +95,7 @@ fn check_vertices(index: &Index, rows: &Vectors) {
         });
     }
     assert_eq!(seen.len(), order.len());
+    assert_eq!(index.unreachable_rows(&mut || Ok(())).map(|lost| lost.count()), Ok(0));
 }
 
 fn recall(index: &Index, rows: &Vectors) -> f64 {

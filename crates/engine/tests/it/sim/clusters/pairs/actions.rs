@@ -25,14 +25,24 @@ pub(super) enum Action {
     Rename,
     Drop,
     Upgrade,
+    Clone,
+    Undo,
+    Undrop,
+    Erase,
 }
 
 #[rustfmt::skip]
-pub(super) const ACTIONS: [Action; 13] = [
+pub(super) const ACTIONS: [Action; 17] = [
     Action::Split, Action::Move, Action::Drain, Action::Snapshot, Action::Restore, Action::Recover,
     Action::GiveUp, Action::Retier, Action::Mode, Action::Column, Action::Rename, Action::Drop,
     Action::Upgrade,
+    Action::Clone, Action::Undo, Action::Undrop, Action::Erase,
 ];
+
+fn retier(spec: &mut CollectionSpec) {
+    let tier = &mut spec.tiering.tier;
+    *tier = if *tier == Tier::Near { Tier::Far } else { Tier::Near };
+}
 
 fn not_yet(what: &str) -> Error {
     Error::unavailable(what)
@@ -51,10 +61,7 @@ impl Pair {
         let change = |work: &dyn Fn(&CollectionHandle) -> Result<()>| {
             engine.catch_up()?;
             let collection = find(&engine, self.collection);
-            assert!(
-                collection.is_some() || self.actions.contains(&Action::Drop),
-                "{action:?} finds nothing"
-            );
+            assert!(collection.is_some() || self.drops(), "{action:?} finds nothing");
             collection.as_ref().map_or(Ok(()), work)
         };
         let declare = |edit: &dyn Fn(&mut CollectionSpec)| {
@@ -78,12 +85,15 @@ impl Pair {
             Action::Rename => change(&|it| {
                 engine.rename_collection(("", &it.spec.name), ("", &format!("n{now}")), None)
             }),
-            Action::Drop => change(&|it| engine.drop_collection("", &it.spec.name, None)),
+            Action::Drop => change(&|it| self.drop(&engine, it)),
+            Action::Undrop => {
+                change(&|it| self.drop(&engine, it)).and_then(|()| self.undrop(&engine))
+            }
+            Action::Clone => change(&|it| self.clone_first_rows(&engine, it)),
+            Action::Undo => engine.raise_level().and_then(|_| change(&|it| self.undo(it))),
+            Action::Erase => change(&|it| self.erase(&engine, it)),
             Action::Split => declare(&|spec| spec.shards += 4),
-            Action::Retier => declare(&|spec| {
-                let tier = &mut spec.tiering.tier;
-                *tier = if *tier == Tier::Near { Tier::Far } else { Tier::Near };
-            }),
+            Action::Retier => declare(&retier),
             Action::Mode => declare(&|spec| {
                 let modes = [(Replication::Sync, true), (Replication::Async, false)];
                 (spec.scaling.replication, spec.scaling.sync_strict) =
@@ -196,8 +206,9 @@ impl Pair {
         let recovery = Recovery::plan(surveys.collect()).expect("a plan");
         disks.iter().for_each(|disk| recovery.apply(disk, data).expect("a recovery"));
         // Two of four nodes have a copy of all that had three.
-        let had_one_copy =
-            [Action::GiveUp, Action::Restore].iter().any(|it| self.actions.contains(it));
+        let had_one_copy = [Action::GiveUp, Action::Restore, Action::Clone, Action::Undrop]
+            .iter()
+            .any(|it| self.actions.contains(it));
         for of in recovery.groups.iter().filter(|of| of.fate == Fate::Emptied) {
             let is_restored = of.collection.as_ref().is_some_and(|(_, name)| name.starts_with('r'));
             assert!(

@@ -1,0 +1,18 @@
+//! The question before a drop or an erasure.
+
+use std::io::IsTerminal as _;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+
+/// Asks the user at the terminal for confirmation.
+pub(crate) fn confirmed(action: &str, name: &str) -> Result<bool, Failure> {
+    let input = std::io::stdin();
+    if !input.is_terminal() {
+        return Err(Failure::new(format!("nobody can confirm to {action}; add --yes")));
+    }
+    output::note(format_args!("{action}? Type `{name}`:"));
+    let mut answer = String::new();
+    let read = input.read_line(&mut answer);
+    read.map_err(|error| Failure::new(format!("cannot read the answer: {error}")))?;
+    Ok(answer.trim() == name)
+}

@@ -1,0 +1,81 @@
+//! `vicinal erase`.
+
+use crate::confirmation::confirmed;
+use serde_json::json;
+use vicinal_client::proto::EraseResponse;
+use vicinal_terminal::connection::{Target, block_on};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Form};
+use vicinal_terminal::tenant::KeyArgs;
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal erase -c docs
+  vicinal erase -c docs --key acme --yes
+  vicinal erase -c docs --dropped
+
+Live rows stay. Earlier writes and drops can no longer be taken back. Every node must be up.";
+
+/// The arguments of `vicinal erase`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    target: Target,
+
+    #[command(flatten)]
+    key: KeyArgs,
+
+    /// Erase only the dropped collections of that name.
+    #[arg(long, conflicts_with = "key")]
+    dropped: bool,
+
+    /// Do not ask for confirmation.
+    #[arg(long, short = 'y')]
+    yes: bool,
+
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs the command.
+pub fn run(args: &Args) -> Result<(), Failure> {
+    block_on(async {
+        let collection = args.target.connect().await?;
+        let (name, tenant) = (collection.name(), args.key.ask(&collection).await?);
+        let what = match &tenant {
+            Some(tenant) => format!("the past of tenant {} and all drops", tenant.key),
+            None if args.dropped => "the drops".to_owned(),
+            None => "the deleted rows, the past and the drops".to_owned(),
+        };
+        if !args.yes && !confirmed(&format!("erase {what} of `{name}` for good"), name)? {
+            output::note("nothing was erased");
+            return Ok(());
+        }
+        let erased = match tenant {
+            Some(tenant) => output::spinning("erasing", collection.erase_tenant(tenant.key)).await,
+            None if args.dropped => output::spinning("erasing", collection.erase_dropped()).await,
+            None => output::spinning("erasing", collection.erase()).await,
+        };
+        print(&erased?, args.json.into())
+    })
+}
+
+pub(crate) fn print(erased: &EraseResponse, form: Form) -> Result<(), Failure> {
+    let EraseResponse { segments, drops, objects, snapshots, clones, warnings, .. } = erased;
+    if form == Form::Json {
+        return output::json(&json!({
+            "segments": segments, "drops": drops, "objects": objects,
+            "snapshots": snapshots, "clones": clones, "warnings": warnings,
+        }));
+    }
+    output::note(format_args!(
+        "erased: {segments} segments written anew, {drops} drops and {objects} objects removed"
+    ));
+    for (kind, names) in [("snapshot", snapshots), ("collection", clones)] {
+        names.iter().for_each(|it| output::note(format!("{kind} `{it}` may still have the rows")));
+    }
+    warnings.iter().for_each(|text| output::note(format_args!("warning: {text}")));
+    Ok(())
+}

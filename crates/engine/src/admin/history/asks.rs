@@ -1,0 +1,158 @@
+//! What one node asks of another for history. It travels as JSON, and the answer `null` means: ask again.
+
+use crate::branches::Dropping;
+use crate::catalogue::{LiveCollection, Names, declaration};
+use crate::request::notes::CatalogueNotes;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use vicinal_filter::Value;
+use vicinal_shard::Moment;
+use vicinal_types::{
+    CollectionId, CollectionSpec, Error, GroupId, SegmentId, SlotRange, TenantKey,
+};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Ask {
+    /// Begins to seal every acknowledged write. The answer is the index of a [`Sealed`].
+    Seal(GroupId),
+    /// The figures of the past, and the listed writes or those of some times.
+    Describe {
+        group: GroupId,
+        times: Option<BTreeSet<u64>>,
+    },
+    Verify(GroupId),
+    /// Keeps a branch of a shard that is about to be dropped.
+    Keep {
+        shard: Sealed,
+        drop: Dropping,
+    },
+    Drops,
+    /// Stages a shard for a clone, under a lease.
+    Stage {
+        folder: String,
+        from: Original,
+        at: Option<Moment>,
+    },
+    /// Finds the steps of an undo, and keeps them under a lease.
+    Plan {
+        folder: String,
+        shard: Sealed,
+        writes: Writes,
+        filter: Option<SentFilter>,
+    },
+    /// Makes one write of some of them.
+    Step {
+        folder: String,
+        first: usize,
+    },
+    Renew {
+        folder: String,
+    },
+    /// Ends the leases of a token, and removes the staged files that no collection has taken.
+    Release {
+        token: String,
+    },
+    /// The segments that still have deleted rows. The leaders write the `due` ones anew.
+    Rewrite {
+        of: Erasing,
+        due: BTreeSet<(GroupId, SegmentId)>,
+    },
+    /// Ends the past and the drops. It answers false if a segment has deleted rows again.
+    ErasePast(Erasing),
+    EraseLog(Erasing),
+    EraseCaches,
+}
+
+/// A shard, once its files hold the log up to an index.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Sealed {
+    pub(super) group: GroupId,
+    pub(super) slots: SlotRange,
+    pub(super) index: u64,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) enum Original {
+    Live(Sealed),
+    Dropped { drop: u64, group: GroupId },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Writes {
+    At(BTreeSet<u64>),
+    Since(Moment),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct SentFilter {
+    pub(super) text: String,
+    pub(super) parameters: BTreeMap<String, Value>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Erasing {
+    /// The collections whose drops go.
+    pub(super) collections: Vec<CollectionId>,
+    /// That one of them which exists, and its shards.
+    pub(super) live: Option<CollectionId>,
+    pub(super) shards: Vec<Sealed>,
+    pub(super) key: Option<TenantKey>,
+}
+
+/// What the catalogue has of a collection. It is the field `declared` in the label of a drop's branch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Declared {
+    pub(super) id: CollectionId,
+    pub(super) family: CollectionId,
+    #[serde(with = "declaration")]
+    pub(super) spec: CollectionSpec,
+    pub(super) schema_version: u32,
+    pub(super) next_column: u32,
+    #[serde(default, skip_serializing_if = "CatalogueNotes::is_unset")]
+    pub(super) notes: CatalogueNotes,
+    pub(super) aliases: Vec<String>,
+}
+
+impl Ask {
+    /// The groups whose acknowledged entries the node must have applied first.
+    pub(super) fn awaited(&self) -> Vec<GroupId> {
+        match self {
+            Self::Seal(group) | Self::Describe { group, .. } => vec![GroupId::CATALOGUE, *group],
+            Self::Release { .. } | Self::Rewrite { .. } | Self::ErasePast(_) => {
+                vec![GroupId::CATALOGUE]
+            }
+            Self::Verify(_)
+            | Self::Keep { .. }
+            | Self::Drops
+            | Self::Stage { .. }
+            | Self::Plan { .. }
+            | Self::Step { .. }
+            | Self::Renew { .. }
+            | Self::EraseLog(_)
+            | Self::EraseCaches => Vec::new(),
+        }
+    }
+}
+
+impl Declared {
+    pub(super) fn of(live: &LiveCollection, names: &Names) -> Self {
+        let (id, (spec, schema_version, next_column)) = (live.info.id, live.entry.declaration());
+        let (family, notes, aliases) =
+            (live.entry.family(id), live.info.notes.clone(), names.aliases_of(id));
+        Self { id, family, spec, schema_version, next_column, notes, aliases }
+    }
+}
+
+/// A time for a message.
+pub(super) fn time_text(micros: u64) -> String {
+    let text = i64::try_from(micros).ok().and_then(vicinal_filter::print_timestamp);
+    text.unwrap_or_else(|| format!("microsecond {micros}"))
+}
+
+pub(super) fn out_of_reach(earliest_micros: u64) -> Error {
+    Error::invalid(format!(
+        "the past goes back only to {}; for earlier rows, restore a snapshot",
+        time_text(earliest_micros)
+    ))
+}

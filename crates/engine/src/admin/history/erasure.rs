@@ -1,0 +1,286 @@
+//! Removes what is deleted from every node and from the store.
+//!
+//! All nodes finish a step before any begins the next, because each step ends what would bring the rows
+//! back into a later place: segments, the past and the drops, the log, the store, the caches.
+
+use super::asking::{PAUSE_MAX, first_answers};
+use super::asks::{Ask, Erasing};
+use super::drops::Drops;
+use crate::catalogue::{CatalogueCommand, database_name};
+use crate::cluster::names_of;
+use crate::engine::Engine;
+use crate::handle::CollectionHandle;
+use crate::peers::format::StoreAsk;
+use serde::de::DeserializeOwned;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use vicinal_shard::{Reply, Shard};
+use vicinal_tier::NodeNames;
+use vicinal_types::{
+    Cancel, CollectionId, Error, ErrorKind, GroupId, NodeId, Result, SegmentId, TenantKey,
+};
+
+/// How often the nodes are asked for their packs. That waits a minute for a replica that is behind.
+const NAMINGS_MAX: usize = 1_200;
+
+type Segments = BTreeSet<(GroupId, SegmentId)>;
+
+/// What is to be erased.
+#[derive(Clone, Debug, Default)]
+pub struct Erasure {
+    /// The database.
+    pub database: String,
+    /// The name of a collection that exists or was dropped. An alias does not do.
+    pub name: String,
+    /// If only the deleted rows of this tenant have to go.
+    pub key: Option<TenantKey>,
+    /// Whether a collection that exists is left alone. The name may then be unknown.
+    pub only_dropped: bool,
+}
+
+/// What an erasure has done.
+#[derive(Clone, Debug, Default)]
+pub struct Erased {
+    /// Segments that were written anew.
+    pub segments: u64,
+    /// Drops that are gone.
+    pub drops: u64,
+    /// Objects that were removed from the store.
+    pub objects: u64,
+    /// The database and the name of each clone or original that may still have the rows.
+    pub clones: BTreeSet<(String, String)>,
+    /// The [families](crate::SnapshotCollection::family) whose snapshots may.
+    pub families: Vec<CollectionId>,
+}
+
+impl Engine {
+    /// Removes the rows that were deleted or replaced before the call, the dropped columns and the drops.
+    ///
+    /// # Errors
+    /// `NotFound` for the name, `Unavailable` naming a node that is away or fails, `Exhausted` if a segment
+    /// or the log cannot be written anew for lack of room. The call can be repeated.
+    pub fn erase(&self, erasure: &Erasure, cancel: &Cancel) -> Result<Erased> {
+        let Erasure { database, name, key, only_dropped } = erasure;
+        let Drops { kept, mut silent } = self.drops(cancel)?;
+        silent.pop().map_or(Ok(()), |(node, error)| Err(failed_on(node, &error)))?;
+        let names = self.catalogue().names();
+        let live = names
+            .get(database_name(database), name)
+            .ok()
+            .filter(|of| !only_dropped && of.info.spec.name == *name);
+        let (drops, others): (Vec<_>, Vec<_>) = kept.iter().partition(|of| {
+            of.is_of(database, Some(name))
+                && (live.is_some() || names.numbered(of.collection).is_none())
+        });
+        if live.is_none() && drops.is_empty() && !only_dropped {
+            return Err(Error::not_found(format!(
+                "there is no collection `{name}` and no drop of it; to erase what may be left of an earlier one, ask for `dropped`"
+            )));
+        }
+        live.zip(key.as_ref()).map(|(live, key)| live.info.filter_of_tenant(key)).transpose()?;
+        let own = live.map(|of| (of.info.id, of.entry.family(of.info.id)));
+        let (collections, families): (Vec<_>, Vec<_>) =
+            drops.iter().map(|of| (of.collection, of.family)).chain(own).unzip();
+        let erasing =
+            Erasing { collections, live: own.map(|of| of.0), shards: Vec::new(), key: key.clone() };
+        let kin = names.all().filter(|of| {
+            Some(of.info.id) != erasing.live && families.contains(&of.entry.family(of.info.id))
+        });
+        let dropped = others
+            .iter()
+            .filter(|of| families.contains(&of.family))
+            .map(|of| (of.database.clone(), of.name.clone()));
+        let clones = kin
+            .map(|of| (of.info.database.clone(), of.info.spec.name.clone()))
+            .chain(dropped)
+            .collect();
+        let handle = live.map(|live| self.handle_of(live));
+        // It would keep the files that are about to be replaced.
+        drop(names);
+        let segments = self.erase_disks(handle.as_ref(), erasing, cancel)?;
+        let objects = self.erase_objects(&families, cancel)?;
+        self.on_every_node::<bool>(&Ask::EraseCaches, cancel)?;
+        Ok(Erased { segments, drops: drops.len() as u64, objects, clones, families })
+    }
+
+    fn on_every_node<T: DeserializeOwned>(&self, ask: &Ask, cancel: &Cancel) -> Result<Vec<T>> {
+        let answers = self.ask_all(ask, cancel).into_iter();
+        answers.map(|(node, answer)| answer.map_err(|error| failed_on(node, &error))).collect()
+    }
+
+    /// Returns the number of segments that were written anew. It begins again if shards have split or moved.
+    fn erase_disks(
+        &self,
+        handle: Option<&CollectionHandle>,
+        mut of: Erasing,
+        cancel: &Cancel,
+    ) -> Result<u64> {
+        let places = || -> Result<Vec<(GroupId, u64)>> {
+            let live =
+                self.catch_up().and_then(|()| handle.map(CollectionHandle::live).transpose())?;
+            Ok(live
+                .iter()
+                .flat_map(|live| live.places())
+                .map(|of| (of.group, of.copies.version))
+                .collect())
+        };
+        let mut rewritten = Segments::new();
+        loop {
+            let (before, shards) = (places()?, handle.map(CollectionHandle::replicas).transpose()?);
+            let outcome =
+                first_answers(&shards.unwrap_or_default(), |turn| self.seal(turn, cancel))
+                    .and_then(|sealed| {
+                        of.shards = sealed.into_iter().map(|(_, sealed)| sealed).collect();
+                        self.erase_once(&of, &mut rewritten, cancel)
+                    });
+            if places()? == before {
+                return outcome.map(|()| rewritten.len() as u64);
+            }
+        }
+    }
+
+    fn erase_once(&self, of: &Erasing, rewritten: &mut Segments, cancel: &Cancel) -> Result<()> {
+        let mut due = Segments::new();
+        loop {
+            let answers =
+                self.on_every_node::<Segments>(&Ask::Rewrite { of: of.clone(), due }, cancel)?;
+            due = answers.into_iter().flatten().collect();
+            rewritten.extend(&due);
+            if due.is_empty()
+                && !self.on_every_node(&Ask::ErasePast(of.clone()), cancel)?.contains(&false)
+            {
+                return self.on_every_node::<bool>(&Ask::EraseLog(of.clone()), cancel).map(drop);
+            }
+            self.background().pause(PAUSE_MAX);
+        }
+    }
+
+    /// Sweeps the store at once. The garbage of collections from other families keeps its time.
+    fn erase_objects(&self, families: &[CollectionId], cancel: &Cancel) -> Result<u64> {
+        let (tiers, owner) =
+            (self.background().tiers(), || self.catalogue().read(|state| state.owner().cloned()));
+        let Some(last) = owner().filter(|_| tiers.has_store()) else { return Ok(0) };
+        tiers.fence(&last, cancel)?;
+        let claim = CatalogueCommand::OwnStore {
+            previous: last.number,
+            owner: tiers.next_owner(last.number),
+        };
+        // A conflict means that a sweep has just made a claim.
+        if let Some(error) =
+            self.change(claim, None).err().filter(|of| of.kind() != ErrorKind::Conflict)
+        {
+            return Err(error);
+        }
+        tiers.fence(&self.catch_up().map(|()| owner().unwrap_or(last))?, cancel)?;
+        let listed = tiers.list(cancel)?;
+        let first = self.pack_names(&[], cancel)?;
+        let both = [self.pack_names(&first, cancel)?, first].concat();
+        let spared = self.catalogue().read(|state| {
+            let others =
+                state.collections().filter(|(id, entry)| !families.contains(&entry.family(*id)));
+            others.flat_map(|(_, entry)| entry.places.iter()).map(|place| place.group.0).collect()
+        });
+        tiers.erase_unnamed(&listed, &both, &spared, cancel)
+    }
+
+    /// What all nodes need of the store, once every replica has applied as much as any had `before`.
+    fn pack_names(&self, before: &[NodeNames], cancel: &Cancel) -> Result<Vec<NodeNames>> {
+        let is_behind = |(group, applied): (&u64, &u64)| {
+            before.iter().any(|node| node.applied.get(group) > Some(applied))
+        };
+        let mut failure = Error::unavailable("a replica is far behind its leader; try again");
+        for _ in 0..NAMINGS_MAX {
+            let (index, groups) = self.catalogue().read(|state| {
+                let places = state.collections().flat_map(|(_, entry)| entry.places.iter());
+                (state.applied().index, Vec::from_iter(places.map(|place| place.group)))
+            });
+            let nodes = self.cluster().all_nodes();
+            nodes.iter().try_for_each(|node| self.check_awaited(*node, cancel))?;
+            match names_of(self.ask_nodes(nodes, StoreAsk::Names { index }, cancel)?, &groups) {
+                Ok(all) if all.iter().flat_map(|node| &node.applied).any(is_behind) => {}
+                Ok(all) => return Ok(all),
+                Err(error) => failure = error,
+            }
+            self.background().pause(PAUSE_MAX);
+        }
+        Err(failure)
+    }
+
+    /// This node's replicas, each with its index. None while one is being copied or opened.
+    fn erased_shards(&self, of: &Erasing) -> Result<Option<Vec<(Arc<Shard>, u64)>>> {
+        let Some(collection) = of.live else { return Ok(Some(Vec::new())) };
+        let Ok(replicas) = self.cluster().replicas(Some(collection)) else { return Ok(None) };
+        let with_index =
+            |(_, shard): (_, Arc<Shard>)| match of.shards.iter().find(|it| it.group == shard.group)
+            {
+                Some(sealed) => Ok((shard, sealed.index)),
+                None => Err(Error::unavailable("a shard has split meanwhile")),
+            };
+        replicas.into_iter().map(with_index).collect::<Result<_>>().map(Some)
+    }
+
+    pub(super) fn unerased(&self, of: &Erasing, due: &Segments) -> Result<Option<Segments>> {
+        let Some(shards) = self.erased_shards(of)? else { return Ok(None) };
+        // An undo keeps the files that it reads.
+        self.branches().shorten_leases(&of.collections);
+        let names = self.catalogue().names();
+        of.live.and_then(|id| names.numbered(id)).inspect(|live| live.shards.tidy());
+        let mut all = Some(Segments::new());
+        for (shard, index) in shards {
+            let due = Vec::from_iter(
+                due.iter().filter(|(group, _)| *group == shard.group).map(|of| of.1),
+            );
+            all = all.zip(shard.unerased(index, of.key.as_ref(), &due)?).map(|(mut all, own)| {
+                all.extend(own.into_iter().map(|segment| (shard.group, segment)));
+                all
+            });
+        }
+        Ok(all)
+    }
+
+    pub(super) fn erase_past(&self, of: &Erasing) -> Result<Option<bool>> {
+        let is_read = |id: &CollectionId| {
+            Some(*id) != of.live && !self.background().tiers().packs_of(*id).is_empty()
+        };
+        if self.branches().shorten_leases(&of.collections)
+            || self.catalogue().has_old_stages()
+            || of.collections.iter().any(is_read)
+        {
+            return Ok(None);
+        }
+        let shards = self.erased_shards(of)?;
+        let Some((shards, due)) = shards.zip(self.unerased(of, &Segments::new())?) else {
+            return Ok(None);
+        };
+        if due.is_empty() {
+            shards
+                .iter()
+                .try_for_each(|(shard, index)| shard.erase_past(*index, of.key.as_ref()))?;
+            self.branches().remove_dropped(|drop| of.collections.contains(&drop.collection))?;
+            self.catalogue().remove_stray_forks();
+        }
+        Ok(Some(due.is_empty()))
+    }
+
+    pub(super) fn erase_log(&self, of: &Erasing, done: Reply<Option<bool>>) {
+        let bytes = self.catalogue().shards().iter().map(|shard| shard.log_bytes()).sum();
+        let room = self.background().disk_room().check_job("writing the log anew", bytes, u64::MAX);
+        match room.and_then(|()| self.erased_shards(of)) {
+            Ok(Some(shards)) => {
+                let awaited = shards.iter().map(|(shard, index)| (shard.group, *index)).collect();
+                self.node().erase_purged(
+                    awaited,
+                    Box::new(|it| done(it.map(|is_done| is_done.then_some(true)))),
+                );
+            }
+            other => done(other.map(|_| None)),
+        }
+    }
+}
+
+fn failed_on(node: NodeId, error: &Error) -> Error {
+    Error::new(
+        error.kind(),
+        format!("not all is erased on node {node}, so erase again later: {error}"),
+    )
+}

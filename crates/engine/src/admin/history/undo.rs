@@ -1,0 +1,376 @@
+//! Takes writes back by further writes. Each expects the version that its rows had when the undo was planned.
+
+use super::asking::{Leases, Replica, first_answers};
+use super::asks::{Ask, Sealed, SentFilter, Writes, out_of_reach};
+use crate::branches::Lease;
+use crate::catalogue::Place;
+use crate::engine::Engine;
+use crate::handle::CollectionHandle;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use vicinal_filter::{Expression, Grammar, RowFilter};
+use vicinal_segment::{CompiledFilter, Source, Wanted, bring, fetch};
+use vicinal_shard::{Reply, Reversal, Step, Undone, Write, WriteOutcome};
+use vicinal_storage::Bug;
+use vicinal_tier::{Caching, Fetcher, Reach};
+use vicinal_types::{Cancel, Error, ErrorKind, Result, ShardId, Version, limits};
+
+/// The size of one write. It holds up other writers for about 20 ms.
+const WRITE_BYTES_MAX: usize = 4 << 20;
+
+/// How often in a row a write is repeated that a node has asked to send later.
+const ATTEMPTS_MAX: u32 = 20;
+
+/// The values of so many rows always fit into one Arrow array.
+const FILTERED_MAX: usize = 32;
+
+/// The writes to take back.
+#[derive(Clone, Debug)]
+pub enum Slip {
+    /// Those with these positions.
+    Writes(Vec<(ShardId, u64)>),
+    /// All after a moment, in microseconds since 1970.
+    Since(u64),
+}
+
+/// What an undo is asked for.
+#[derive(Clone, Debug)]
+pub struct Undo {
+    /// The writes.
+    pub slip: Slip,
+    /// Only rows that pass, before or after them.
+    pub filter: Option<RowFilter>,
+    /// Whether it only counts.
+    pub dry_run: bool,
+}
+
+/// What an undo has done, or would do.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UndoOutcome {
+    /// Rows that were written again.
+    pub restored: u64,
+    /// New rows that were deleted.
+    pub removed: u64,
+    /// Rows that another write has changed since.
+    pub skipped: u64,
+    /// Its own writes.
+    pub positions: Vec<(ShardId, u64)>,
+}
+
+impl UndoOutcome {
+    fn add(&mut self, more: &Self) {
+        self.restored += more.restored;
+        self.removed += more.removed;
+        self.skipped += more.skipped;
+        self.positions.extend(&more.positions);
+    }
+}
+
+impl CollectionHandle {
+    /// Writes earlier rows again, and deletes new ones. Nothing is written unless all shards have the past.
+    ///
+    /// # Errors
+    /// `Invalid` if the writes are out of reach or unknown, and those of a write. A second call does the rest.
+    pub fn undo(&self, undo: &Undo, cancel: &Cancel) -> Result<UndoOutcome> {
+        let engine = &self.engine;
+        engine
+            .check_history()
+            .and_then(|()| self.check_versions())
+            .and_then(|()| engine.catch_up())?;
+        if self.compile(&*self.live()?, undo.filter.as_ref())?.is_some_and(|of| of.tests_words()) {
+            return Err(Error::invalid(
+                "the filter of an undo cannot test words, since the past has no index",
+            ));
+        }
+        let filter = undo.filter.as_ref().map(|of| SentFilter {
+            text: of.expression.text().to_owned(),
+            parameters: of.parameters.clone().into_iter().collect(),
+        });
+        let (leases, plans) = self.across_splits(|shards| {
+            let (leases, reached) = (engine.leases(), self.shards_for(undo.filter.as_ref())?);
+            let mut writes = self.writes_by_shard(&undo.slip, shards.len())?;
+            writes.retain(|(group, _)| reached.as_ref().is_none_or(|all| all.contains(group)));
+            let writes = std::collections::BTreeMap::from_iter(writes);
+            let shards = Vec::from_iter(
+                shards
+                    .iter()
+                    .filter(|of| of.iter().all(|of| writes.contains_key(&of.group)))
+                    .cloned(),
+            );
+            let plan = |shard: Sealed| {
+                let (folder, writes) = (leases.folder(shard.slots), writes[&shard.group].clone());
+                Ask::Plan { folder, shard, writes, filter: filter.clone() }
+            };
+            let plans = first_answers::<UndoOutcome>(&shards, |replicas| {
+                engine.ask_sealed(replicas, &plan, cancel)
+            })?;
+            Ok((leases, plans))
+        })?;
+        let mut outcome = UndoOutcome::default();
+        plans.iter().for_each(|(_, plan)| outcome.add(plan));
+        if !undo.dry_run {
+            (outcome.restored, outcome.removed) = (0, 0);
+            self.take_steps(&leases, &plans, &mut outcome, cancel).map_err(|error| {
+                let rows = outcome.restored + outcome.removed;
+                Error::new(error.kind(), format!("the undo stopped after {rows} rows, and a second run does the rest: {error}"))
+            })?;
+        }
+        Ok(outcome)
+    }
+
+    /// The writes of each of so many shards that has some.
+    fn writes_by_shard(&self, slip: &Slip, count: usize) -> Result<Vec<(ShardId, Writes)>> {
+        let live = self.live()?;
+        let places = live.places();
+        let positions = match slip {
+            _ if places.len() != count => {
+                return Err(Error::unavailable("a shard has split meanwhile"));
+            }
+            Slip::Writes(positions) => positions,
+            Slip::Since(micros) => {
+                let since = self.engine.moment(*micros)?;
+                return Ok(places.iter().map(|of| (of.group, Writes::Since(since))).collect());
+            }
+        };
+        if let Some((shard, index)) =
+            positions.iter().find(|(shard, _)| places.iter().all(|of| of.group != *shard))
+        {
+            let name = &self.spec.name;
+            return Err(Error::invalid(format!(
+                "{shard}:{index} is no write of `{name}`, which has no shard {shard}; `vicinal history` lists its writes"
+            )));
+        }
+        let of_place = |place: &Place| {
+            let own =
+                positions.iter().filter(|(shard, index)| has_write(places, place, *shard, *index));
+            let own = BTreeSet::from_iter(own.map(|(_, index)| *index));
+            (!own.is_empty()).then_some((place.group, Writes::At(own)))
+        };
+        Ok(places.iter().filter_map(of_place).collect())
+    }
+
+    /// Lets all shards write side by side, until each has taken its steps.
+    fn take_steps(
+        &self,
+        leases: &Leases<'_>,
+        plans: &[(Replica, UndoOutcome)],
+        outcome: &mut UndoOutcome,
+        cancel: &Cancel,
+    ) -> Result<()> {
+        let count = |rows: u64| usize::try_from(rows).expect("the steps are in memory");
+        let mut open = Vec::from_iter(
+            plans.iter().map(|(of, plan)| (of, 0..count(plan.restored + plan.removed), 0)),
+        );
+        loop {
+            open.retain(|(_, steps, _)| !steps.is_empty());
+            if open.is_empty() {
+                return Ok(());
+            }
+            let asks = open.iter().map(|(of, steps, _)| {
+                (of.node, Ask::Step { folder: leases.folder(of.slots), first: steps.start })
+            });
+            let answers = self.engine.ask_each::<UndoOutcome>(&Vec::from_iter(asks), cancel);
+            answers.iter().flatten().for_each(|step| outcome.add(step));
+            let mut pause = self.write_delay();
+            for ((_, steps, attempts), answer) in open.iter_mut().zip(answers) {
+                *attempts += 1;
+                match answer {
+                    Ok(step) => {
+                        (steps.start, *attempts) =
+                            (steps.start + count(step.restored + step.removed + step.skipped), 0)
+                    }
+                    Err(error) => {
+                        let is_passing =
+                            error.kind() == ErrorKind::Exhausted && *attempts < ATTEMPTS_MAX;
+                        pause = pause.max(error.retry_hint().filter(|_| is_passing).ok_or(error)?);
+                    }
+                }
+            }
+            self.engine.background().pause(pause);
+        }
+    }
+
+    /// One write for the first steps, and a handle that expects their versions.
+    fn write_of(
+        mut self,
+        reversal: &Reversal,
+        steps: &[Step],
+        cancel: &Cancel,
+    ) -> Result<(Self, Write)> {
+        let (live, steps) = (self.live()?, &steps[..steps.len().min(limits::FETCH_ROWS_MAX)]);
+        let (schema, tiers) = (&live.info.spec.schema, self.engine.background().tiers());
+        let mut sources = Vec::from_iter(steps.iter().map_while(|step| reversal.earlier(step)));
+        let (count, write) = if sources.is_empty() {
+            // A delete has one tenant.
+            let new = steps.iter().map_while(|step| {
+                reversal.later(step).filter(|_| reversal.earlier(step).is_none())
+            });
+            let key = new.clone().next().and_then(|(rows, row)| rows.name(row).key);
+            let ids = fetch(
+                schema,
+                &Wanted::new(schema, &[])?,
+                new.take_while(|(rows, row)| rows.name(*row).key == key),
+            )
+            .ids;
+            if let Some(key) = key {
+                self = self.with_key(key.to_key())?;
+            }
+            (ids.len(), Write::Delete(ids))
+        } else {
+            let wanted = Wanted::exported(schema);
+            keep_fitting(&mut sources, &wanted);
+            let fetcher = Fetcher::new(tiers, Reach::Store, cancel.clone());
+            let brought = bring(
+                &sources,
+                &|id| wanted.has(id),
+                WRITE_BYTES_MAX,
+                (&fetcher, Caching::Neither),
+            )?;
+            let mut sources = brought.sources(&sources);
+            keep_fitting(&mut sources, &wanted);
+            (sources.len(), Write::Upsert(fetch(schema, &wanted, sources.into_iter())))
+        };
+        // A write takes a row that has expired for none.
+        let later = Vec::from_iter(steps[..count].iter().map(|step| reversal.later(step)));
+        let living = passing(self.compile(&live, None)?.as_ref(), &later)?;
+        let versions = later.iter().zip(living).map(|(row, is_living)| {
+            row.filter(|_| is_living).map_or(Version::NO_ROW, |(rows, row)| rows.versions.get(row))
+        });
+        let is_guarded = !Bug::UndoWithoutGuard.is_on(&*self.engine.options().disk);
+        Ok((self.expecting(is_guarded.then(|| versions.collect())), write))
+    }
+}
+
+impl Engine {
+    pub(super) fn plan_undo(
+        &self,
+        folder: String,
+        of: Sealed,
+        writes: Writes,
+        filter: Option<SentFilter>,
+    ) -> Result<Option<UndoOutcome>> {
+        let Some((branch, declared)) =
+            self.branch(of, self.catalogue().staging_dir().join(&folder))?
+        else {
+            return Ok(None);
+        };
+        let (schema, _holds) = (&declared.spec.schema, self.branches().hold(&branch));
+        let undone = match writes {
+            Writes::Since(moment) => branch.index_at(moment)?.map(Undone::Behind),
+            Writes::At(all) => match all.last().filter(|last| **last > branch.position().index) {
+                Some(last) => {
+                    return Err(Error::invalid(format!(
+                        "there is no write {}:{last} yet; `vicinal history` lists the writes",
+                        of.group
+                    )));
+                }
+                None => Some(Undone::At(all)),
+            },
+        };
+        let undone = undone
+            .filter(|of| branch.reaches(of.start()))
+            .ok_or_else(|| out_of_reach(branch.earliest_micros()))?;
+        let mut reversal =
+            branch.reversal(&undone, of.slots, schema, self.background().budget())?;
+        let mut steps = std::mem::take(&mut reversal.steps);
+        if let Some(SentFilter { text, parameters }) = filter {
+            let filter = RowFilter {
+                expression: Expression::parse_stored(&text, Grammar::CURRENT)?,
+                parameters: parameters.into_iter().collect(),
+            };
+            let filter =
+                CompiledFilter::of_log(schema, &filter, self.options().clock.unix_micros())?;
+            let rows = Vec::from_iter(
+                steps.iter().flat_map(|step| [reversal.earlier(step), reversal.later(step)]),
+            );
+            let passes = passing(Some(&filter), &rows)?;
+            let mut passes = passes.chunks(2);
+            steps.retain(|_| passes.next().is_some_and(|both| both.contains(&true)));
+        }
+        let skipped = steps.extract_if(.., |step| step.is_overtaken).count() as u64;
+        let restored = steps.iter().filter_map(|step| reversal.earlier(step)).count() as u64;
+        let plan = UndoOutcome {
+            restored,
+            removed: steps.len() as u64 - restored,
+            skipped,
+            positions: Vec::new(),
+        };
+        reversal.steps = steps;
+        self.branches().lend(
+            folder,
+            Lease { collection: declared.id, reversal: Some(Arc::new(reversal)), _holds },
+        );
+        Ok(Some(plan))
+    }
+
+    pub(super) fn step_undo(
+        &self,
+        folder: &str,
+        first: usize,
+        cancel: &Cancel,
+        done: Reply<UndoOutcome>,
+    ) {
+        let lent =
+            self.branches().renew(folder, |lease| (lease.collection, lease.reversal.clone()));
+        let prepared = lent.and_then(|(collection, reversal)| {
+            let handle =
+                self.catalogue().names().numbered(collection).map(|live| self.handle_of(live));
+            let (handle, reversal) = handle
+                .zip(reversal)
+                .ok_or_else(|| Error::not_found("the collection was dropped meanwhile"))?;
+            handle.write_of(&reversal, &reversal.steps[first..], cancel)
+        });
+        let (handle, write) = match prepared {
+            Ok(prepared) => prepared,
+            Err(error) => return done(Err(error)),
+        };
+        // Its outcome does not count the rows that had expired.
+        let deleted = if let Write::Delete(ids) = &write { ids.len() as u64 } else { 0 };
+        let counted = move |WriteOutcome { inserted, replaced, left_out, positions, .. }| {
+            let skipped = left_out.len() as u64;
+            UndoOutcome {
+                restored: inserted + replaced,
+                removed: deleted.saturating_sub(skipped),
+                skipped,
+                positions,
+            }
+        };
+        handle.write(write, None, Box::new(move |outcome| done(outcome.map(counted))));
+    }
+}
+
+/// Whether the write at a position went to a shard, or to one that it was split from afterwards.
+fn has_write(places: &[Place], place: &Place, shard: ShardId, index: u64) -> bool {
+    let birth = place.birth.filter(|birth| index < birth.index);
+    let parent = birth.and_then(|birth| places.iter().find(|of| of.group == birth.parent));
+    place.group == shard || parent.is_some_and(|parent| has_write(places, parent, shard, index))
+}
+
+/// Keeps the first rows that fit into a write, and at least one.
+fn keep_fitting(sources: &mut Vec<Source<'_>>, wanted: &Wanted<'_>) {
+    let sums = sources.iter().scan(0, |bytes, source| {
+        *bytes += wanted.size(*source).most();
+        Some(*bytes)
+    });
+    sources.truncate(sums.take_while(|bytes| *bytes <= WRITE_BYTES_MAX).count().max(1));
+}
+
+/// Which of the rows are there, and pass.
+fn passing(filter: Option<&CompiledFilter>, rows: &[Option<Source<'_>>]) -> Result<Vec<bool>> {
+    let mut passes = Vec::from_iter(rows.iter().map(Option::is_some));
+    let Some(filter) = filter else { return Ok(passes) };
+    for (rows, passes) in rows
+        .chunks(FILTERED_MAX)
+        .zip(passes.chunks_mut(FILTERED_MAX))
+        .filter(|(_, of)| of.contains(&true))
+    {
+        let passing = filter.of_sources(&Vec::from_iter(rows.iter().flatten().copied()));
+        let passing = passing
+            .map_err(|error| Error::internal("a filter cannot be evaluated").caused_by(error))?;
+        (0..)
+            .zip(passes.iter_mut().filter(|is_there| **is_there))
+            .for_each(|(at, it)| *it = passing.contains(at));
+    }
+    Ok(passes)
+}

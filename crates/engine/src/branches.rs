@@ -1,0 +1,179 @@
+//! The branches that a node keeps: those of drops, and those that a clone or an undo is working with.
+
+use crate::options::EngineOptions;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use vicinal_shard::{Branch, Reversal};
+use vicinal_storage::Disk;
+use vicinal_tier::{Hold, Tiers};
+use vicinal_types::{Clock, CollectionId, ColumnId, Error, ErrorKind, GroupId, Result, SlotRange};
+
+/// The folder in the data directory that has a branch for each shard of each drop.
+const DROPPED_DIRECTORY: &str = "dropped";
+
+/// A lease ends when it was not used for so long, because the node that asked for it has gone.
+const LEASE: Duration = Duration::from_secs(600);
+
+/// The same while an erasure waits for it. That outlasts the command of a clone.
+const SHORT_LEASE: Duration = Duration::from_secs(20);
+
+/// A drop of a collection, or of some of its columns.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Dropping {
+    pub(crate) id: u64,
+    pub(crate) micros: u64,
+    pub(crate) collection: CollectionId,
+    /// See [`Entry::family`](crate::catalogue::Entry::family).
+    pub(crate) family: CollectionId,
+    pub(crate) database: String,
+    pub(crate) name: String,
+    pub(crate) columns: Vec<(ColumnId, String)>,
+}
+
+/// One shard of a drop. It is the field `shard` in the label of its branch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct DroppedShard {
+    pub(crate) drop: Dropping,
+    pub(crate) group: GroupId,
+    pub(crate) slots: SlotRange,
+    pub(crate) index: u64,
+    pub(crate) rows: u64,
+    pub(crate) bytes: u64,
+}
+
+/// What this node has prepared of one shard, for a clone or an undo.
+pub(crate) struct Lease {
+    pub(crate) collection: CollectionId,
+    pub(crate) reversal: Option<Arc<Reversal>>,
+    pub(crate) _holds: Vec<Hold>,
+}
+
+/// Ranks: leaves.
+pub(crate) struct Branches {
+    disk: Arc<dyn Disk>,
+    dir: PathBuf,
+    clock: Arc<dyn Clock>,
+    tiers: Arc<Tiers>,
+    dropped: Mutex<Vec<(DroppedShard, Vec<Hold>)>>,
+    /// By the names of their staged folders, each with its end.
+    leases: Mutex<BTreeMap<String, (Lease, Instant)>>,
+}
+
+impl Branches {
+    /// Finds the drops of earlier runs, and removes those that are unfinished or damaged.
+    pub(crate) fn open(options: &EngineOptions, tiers: &Arc<Tiers>) -> Result<Self> {
+        let (disk, dir) = (&options.disk, options.directory.join(DROPPED_DIRECTORY));
+        let names = disk
+            .exists(&dir)
+            .and_then(|is_there| if is_there { disk.list(&dir) } else { Ok(Vec::new()) });
+        let names = names.map_err(|error| unusable(&dir, error))?;
+        let (clock, tiers) = (Arc::clone(&options.clock), Arc::clone(tiers));
+        let all = Self {
+            disk: Arc::clone(disk),
+            dir,
+            clock,
+            tiers,
+            dropped: Mutex::default(),
+            leases: Mutex::default(),
+        };
+        for path in names.iter().map(|name| all.dir.join(name)) {
+            let branch = match Branch::open(disk, path.clone()) {
+                Err(error) if error.kind() == ErrorKind::Corrupt => {
+                    tracing::warn!("a drop can no longer be taken back: {error}");
+                    None
+                }
+                opened => opened?,
+            };
+            let shard = |of: &Branch| DroppedShard::deserialize(&of.label()?["shard"]).ok();
+            match branch.as_ref().and_then(|of| Some((shard(of)?, of))) {
+                Some((shard, branch)) if branch.has_all_files()? => all.add_dropped(shard, branch),
+                Some(_) | None => {
+                    disk.remove_dir_all(&path).map_err(|error| unusable(&path, error))?
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    pub(crate) fn dropped_dir(&self, drop: u64, group: GroupId) -> PathBuf {
+        self.dir.join(format!("{drop}-{group}"))
+    }
+
+    /// Keeps sweeps from removing the packs of a branch.
+    pub(crate) fn hold(&self, branch: &Branch) -> Vec<Hold> {
+        branch.packs().map(|pack| self.tiers.hold(&pack.name)).collect()
+    }
+
+    pub(crate) fn add_dropped(&self, shard: DroppedShard, branch: &Branch) {
+        let holds = self.hold(branch);
+        self.dropped.lock().push((shard, holds));
+    }
+
+    /// Something of each shard of each drop.
+    pub(crate) fn dropped<T>(&self, read: impl Fn(&DroppedShard) -> T) -> Vec<T> {
+        self.dropped.lock().iter().map(|(shard, _)| read(shard)).collect()
+    }
+
+    /// Removes some drops for good. Their packs stay held until that is durable.
+    pub(crate) fn remove_dropped(&self, is_due: impl Fn(&Dropping) -> bool) -> Result<()> {
+        for (drop, group) in self
+            .dropped(|of| is_due(&of.drop).then_some((of.drop.id, of.group)))
+            .into_iter()
+            .flatten()
+        {
+            let dir = self.dropped_dir(drop, group);
+            let removed = self.disk.remove_dir_all(&dir).or_else(|error| {
+                if error.kind() == std::io::ErrorKind::NotFound { Ok(()) } else { Err(error) }
+            });
+            removed
+                .and_then(|()| self.disk.sync_dir(&self.dir))
+                .map_err(|error| unusable(&dir, error))?;
+            self.dropped.lock().retain(|(of, _)| (of.drop.id, of.group) != (drop, group));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn lend(&self, folder: String, lease: Lease) {
+        self.leases.lock().insert(folder, (lease, self.clock.now() + LEASE));
+    }
+
+    /// Prolongs a lease, and reads from it.
+    pub(crate) fn renew<T>(&self, folder: &str, read: impl FnOnce(&Lease) -> T) -> Result<T> {
+        let mut leases = self.leases.lock();
+        let lost = || {
+            Error::unavailable(
+                "a node has lost what it had prepared, by a restart or an erasure; try again",
+            )
+        };
+        let (lease, end) = leases.get_mut(folder).ok_or_else(lost)?;
+        *end = self.clock.now() + LEASE;
+        Ok(read(lease))
+    }
+
+    /// Lets the leases of some collections run out soon, unless they are used. Says whether there are any.
+    pub(crate) fn shorten_leases(&self, collections: &[CollectionId]) -> bool {
+        let (soon, mut leases) = (self.clock.now() + SHORT_LEASE, self.leases.lock());
+        let own = leases.values_mut().filter(|(lease, _)| collections.contains(&lease.collection));
+        own.fold(false, |_, (_, end)| {
+            *end = soon.min(*end);
+            true
+        })
+    }
+
+    /// Ends the leases of one clone or undo, or else those that have run out. Returns their folders.
+    pub(crate) fn end_leases(&self, token: Option<&str>) -> Vec<String> {
+        let now = self.clock.now();
+        let is_over = |folder: &String, (_, end): &mut (Lease, Instant)| {
+            token.map_or(now > *end, |token| folder.split('-').next() == Some(token))
+        };
+        self.leases.lock().extract_if(.., is_over).map(|(folder, _)| folder).collect()
+    }
+}
+
+fn unusable(path: &Path, error: std::io::Error) -> Error {
+    Error::unavailable(format!("{} cannot be used", path.display())).caused_by(error)
+}

@@ -1,0 +1,84 @@
+//! Clones of earlier moments, held against the states that the model remembers.
+
+use super::check::{Expected, differs};
+use super::step::Step;
+use super::world::{Collection, World};
+use vicinal_engine::{Engine, Erasure};
+use vicinal_storage::SimDisk;
+use vicinal_types::{Cancel, Error, ErrorKind, Result};
+
+const CLONE: &str = "then";
+
+impl World {
+    /// Lets an earlier state follow one change of the catalogue, since a clone has today's columns.
+    pub(crate) fn follow(&mut self, today: &Self) {
+        self.collections.retain(|name, _| today.collections.contains_key(name));
+        for (name, Collection { extras, rows }) in &mut self.collections {
+            if *extras != today.collections[name].extras {
+                extras.clone_from(&today.collections[name].extras);
+                for row in rows.values_mut() {
+                    let value = |(name, default): (&String, _)| {
+                        (name.clone(), *row.extras.get(name).unwrap_or(default))
+                    };
+                    row.extras = extras.iter().map(value).collect();
+                }
+            }
+        }
+    }
+}
+
+/// Brings the latest drop of a name back.
+pub(crate) fn undrop(engine: &Engine, name: &str, into: &str, cancel: &Cancel) -> Result<u64> {
+    let drop = engine.drops(cancel)?.kept.into_iter().find(|of| of.name == name);
+    Ok(engine.undrop(&drop.ok_or_else(|| Error::not_found("no drop"))?, into, None, cancel)?.rows)
+}
+
+pub(crate) fn erasure(name: &str) -> Erasure {
+    Erasure { name: name.to_owned(), ..Erasure::default() }
+}
+
+/// Erases every collection and every drop, so that the store needs only the packs of segments.
+pub(crate) fn erase_all(engine: &Engine, cancel: &Cancel) -> Result<()> {
+    let live = engine.collections("").into_iter().map(|of| of.spec.name.clone());
+    let names = live.chain(engine.drops(cancel)?.kept.into_iter().map(|of| of.name));
+    std::collections::BTreeSet::from_iter(names)
+        .iter()
+        .try_for_each(|name| engine.erase(&erasure(name), cancel).map(drop))
+}
+
+/// Clones a collection as it was after some acknowledged step. The clone joins the world.
+pub(super) fn check_clone(
+    engine: &Engine,
+    disk: &SimDisk,
+    expected: &Expected<'_>,
+    mut found: World,
+) -> Result<World, String> {
+    let (done, random) =
+        (expected.done.len(), usize::try_from(disk.fingerprint()).expect("64 bits"));
+    let at = random % (done + 1);
+    let mut then = expected.worlds[at].clone();
+    expected.worlds[at..=done].iter().chain([&found]).for_each(|later| then.follow(later));
+    let count = then.collections.len().max(1);
+    let Some((name, rows)) = then.collections.into_iter().nth((random >> 32) % count) else {
+        return Ok(found);
+    };
+    let mut later = expected.done[at..].iter().chain(expected.under_way.map(|(step, _)| step));
+    let may_be_lost = expected.has_failed || later.any(|step| matches!(step, Step::Erase(_)));
+    let micros = Some(expected.moments[at - 1]);
+    match engine
+        .collection("", &name)
+        .and_then(|of| of.clone_as(CLONE, micros, &expected.driver.begin_call()))
+    {
+        Err(error) if error.kind() == ErrorKind::Invalid && may_be_lost => return Ok(found),
+        cloned => {
+            cloned.map_err(|error| format!("no clone of {name} after {at} steps: {error}"))?
+        }
+    };
+    found.collections.insert(CLONE.to_owned(), rows);
+    let read = World::read(engine).map_err(|error| format!("the clone cannot be read: {error}"))?;
+    if read == found {
+        Ok(found)
+    } else {
+        Err(differs(&format!("the clone of {name} after {at} steps"), &read, &[&found]))
+    }
+}

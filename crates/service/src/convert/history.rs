@@ -1,0 +1,100 @@
+//! Moments, undos, and what the past has.
+
+use super::{filter_in, key_in, positions_out};
+use vicinal_api::v1;
+use vicinal_engine::{Collection, History, KeptDrop, PastWrite, Slip, Undo, VerifiedReplica};
+use vicinal_types::{Error, GroupId, Result};
+
+/// The positions of one undo. Each shard is sent its own.
+const POSITIONS_MAX: usize = 65_536;
+
+/// A moment before 1973 was meant in seconds or milliseconds, and would take back everything.
+const MOMENT_MICROS_MIN: u64 = 100_000_000_000_000;
+
+pub(crate) fn moment_in(
+    at_us: Option<i64>,
+    ago_us: Option<u64>,
+    now_micros: u64,
+) -> Result<Option<u64>> {
+    match (at_us, ago_us) {
+        (Some(_), Some(_)) => {
+            Err(Error::invalid("the moment is given as a time and by `ago_us`; leave out one"))
+        }
+        (Some(at), None) => match u64::try_from(at).ok().filter(|at| *at >= MOMENT_MICROS_MIN) {
+            None => Err(Error::invalid(format!(
+                "the moment {at} lies before 1973; give it in microseconds since 1970"
+            ))),
+            at => Ok(at),
+        },
+        (None, ago) => Ok(ago.map(|ago| now_micros.saturating_sub(ago))),
+    }
+}
+
+pub(crate) fn undo_in(
+    request: v1::UndoRequest,
+    collection: &Collection,
+    now_micros: u64,
+) -> Result<Undo> {
+    let slip = match (
+        request.positions.len(),
+        moment_in(request.since_us, request.ago_us, now_micros)?,
+    ) {
+        (0, Some(since)) => Slip::Since(since),
+        (0, None) | (_, Some(_)) => {
+            return Err(Error::invalid(
+                "an undo takes either the positions of writes or a moment; give one of them",
+            ));
+        }
+        (1..=POSITIONS_MAX, None) => {
+            Slip::Writes(request.positions.iter().map(|of| (GroupId(of.shard), of.index)).collect())
+        }
+        (count, None) => {
+            return Err(Error::invalid(format!(
+                "the undo has {count} positions, the limit is {POSITIONS_MAX}; give a moment instead"
+            )));
+        }
+    };
+    let tenant = request.key.map(|key| collection.filter_of_tenant(&key_in(key)?)).transpose()?;
+    let filter = match (tenant, request.filter.map(filter_in).transpose()?) {
+        (Some(tenant), Some(filter)) => Some(tenant.and(&filter)?),
+        (tenant, filter) => tenant.or(filter),
+    };
+    Ok(Undo { slip, filter, dry_run: request.dry_run })
+}
+
+pub(crate) fn micros_out(micros: u64) -> i64 {
+    i64::try_from(micros).unwrap_or(i64::MAX)
+}
+
+pub(crate) fn history_out(
+    collection: String,
+    History { earliest_micros, bytes, writes }: History,
+) -> v1::CollectionHistory {
+    let write_out = |PastWrite { micros, kind, has_filter, ended, positions }| v1::PastWrite {
+        time_us: micros_out(micros),
+        kind: kind.to_owned(),
+        has_filter,
+        ended,
+        positions: positions_out(positions),
+    };
+    let writes = writes.into_iter().map(write_out).collect();
+    v1::CollectionHistory { collection, earliest_us: micros_out(earliest_micros), bytes, writes }
+}
+
+pub(crate) fn drop_out(drop: KeptDrop) -> v1::KeptDrop {
+    let KeptDrop { id, micros, name: collection, columns, rows, bytes, is_whole, .. } = drop;
+    v1::KeptDrop { id, collection, columns, time_us: micros_out(micros), rows, bytes, is_whole }
+}
+
+pub(crate) fn verified_replica_out(
+    VerifiedReplica { shard, node, verified }: VerifiedReplica,
+) -> v1::VerifiedReplica {
+    v1::VerifiedReplica {
+        shard: shard.0,
+        node_id: node.0,
+        files: verified.files,
+        bytes: verified.bytes,
+        unreachable_rows: verified.unreachable_rows,
+        problems: verified.problems,
+    }
+}

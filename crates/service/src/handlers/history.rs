@@ -1,0 +1,293 @@
+//! Undo, clones, drops and erasure. All need the right manage, which no row rule limits.
+
+use super::Service;
+use super::snapshot_rights::is_listed;
+use crate::convert;
+use crate::route::Name;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+use vicinal_access::Object;
+use vicinal_api::v1;
+use vicinal_engine::{Cloned, Engine, Erased, Erasure, KeptDrop, SnapshotCollection, UndoOutcome};
+use vicinal_gate::Call;
+use vicinal_snapshots::Listed;
+use vicinal_types::{Cancel, Error, Result};
+
+/// Calls at once. Each keeps a thread, and some keep memory for every row that has changed.
+const CALLS_MAX: usize = 16;
+
+/// Bounds the calls.
+pub(super) struct HistoryCalls(Arc<Semaphore>);
+
+impl Default for HistoryCalls {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(CALLS_MAX)))
+    }
+}
+
+impl Service {
+    pub(crate) async fn describe_history(
+        &self,
+        call: &Call,
+        request: v1::DescribeHistoryRequest,
+    ) -> Result<v1::DescribeHistoryResponse> {
+        let (engine, database) = (&self.local.engine, &request.database);
+        self.catch_up(call, None).await?;
+        let name = Some(&request.collection).filter(|name| !name.is_empty());
+        let name = name.map(|name| self.managed_name(call, database, name)).transpose()?;
+        let is_shown = |of: &str| {
+            name.as_ref().is_none_or(|name| name == of)
+                && call.may(Object::Collection(database, of))
+        };
+        let mut handles = engine.collections(database);
+        handles.retain(|handle| is_shown(&handle.spec.name));
+        let (drops, histories) = self
+            .lengthy(call, move |engine, cancel| {
+                let histories = handles.iter().map(|of| (of.spec.name.clone(), of.history(cancel)));
+                Ok((engine.drops(cancel)?, Vec::from_iter(histories)))
+            })
+            .await?;
+        let shown =
+            drops.kept.into_iter().filter(|of| of.is_of(database, None) && is_shown(&of.name));
+        let silent = drops
+            .silent
+            .iter()
+            .map(|(node, error)| format!("drops on node {node} are not listed: {error}"));
+        let mut answer = v1::DescribeHistoryResponse {
+            collections: Vec::new(),
+            drops: shown.map(convert::drop_out).collect(),
+            keep_s: engine.history_keep().as_secs(),
+            warnings: silent.collect(),
+        };
+        if let Some(name) = name.filter(|_| answer.drops.is_empty()) {
+            engine.collection(database, &name)?;
+        }
+        for (name, history) in histories {
+            match history {
+                Ok(history) => answer.collections.push(convert::history_out(name, history)),
+                Err(error) => {
+                    answer.warnings.push(format!("the past of `{name}` is not known: {error}"))
+                }
+            }
+        }
+        self.local.fits(answer)
+    }
+
+    pub(crate) async fn clone_collection(
+        &self,
+        call: &Call,
+        request: v1::CloneCollectionRequest,
+    ) -> Result<v1::CloneCollectionResponse> {
+        let v1::CloneCollectionRequest {
+            database,
+            collection,
+            into,
+            at_us,
+            ago_us,
+            dropped,
+            drop_id,
+        } = request;
+        let into = if into.is_empty() { collection.clone() } else { into };
+        // Grants go by name, so the rows change hands.
+        call.require(Object::Collection(&database, &into))?;
+        let at = convert::moment_in(at_us, ago_us, self.local.clock.unix_micros())?;
+        let (name, mut answer) = (into.clone(), v1::CloneCollectionResponse::default());
+        call.record().facts.lock().detail =
+            Some(format!("into {}", Object::Collection(&database, &into)));
+        let Cloned { rows, positions, lacks_ttl, .. } = if dropped || drop_id > 0 {
+            let drop = self.find_drop(call, &database, &collection, drop_id).await?;
+            let is_of_collection = drop.columns.is_empty();
+            let cloned = self
+                .lengthy(call, move |engine, cancel| engine.undrop(&drop, &name, at, cancel))
+                .await?;
+            for alias in cloned.aliases.iter().filter(|_| is_of_collection) {
+                match self.bring_alias_back(call, &database, alias, &into).await {
+                    Ok(()) => answer.aliases.push(alias.clone()),
+                    Err(error) => answer
+                        .warnings
+                        .push(format!("the alias `{alias}` has not come back: {error}")),
+                }
+            }
+            cloned
+        } else {
+            let original = self
+                .fresh_collection(call, Name { database: &database, name: &collection })
+                .await?;
+            call.require(Object::Collection(&database, &original.spec.name))?;
+            self.lengthy(call, move |_, cancel| original.clone_as(&name, at, cancel)).await?
+        };
+        answer.warnings.extend(lacks_ttl.then(|| {
+            "the copy has no ttl, so that the rows of that moment do not expire".to_owned()
+        }));
+        call.note_rows(rows);
+        Ok(v1::CloneCollectionResponse {
+            collection: into,
+            rows,
+            positions: convert::positions_out(positions),
+            ..answer
+        })
+    }
+
+    pub(crate) async fn undo(
+        &self,
+        call: &Call,
+        request: v1::UndoRequest,
+    ) -> Result<v1::UndoResponse> {
+        let began = self.local.clock.unix_micros();
+        let collection = self
+            .fresh_collection(call, Name { database: &request.database, name: &request.collection })
+            .await?;
+        call.note_filter(request.filter.as_ref());
+        let undo = convert::undo_in(request, &collection, began)?;
+        call.record().facts.lock().detail = undo.dry_run.then(|| "dry run".to_owned());
+        let UndoOutcome { restored, removed, skipped, positions } =
+            self.lengthy(call, move |_, cancel| collection.undo(&undo, cancel)).await?;
+        call.note_rows(restored + removed);
+        let (positions, began_us) = (convert::positions_out(positions), convert::micros_out(began));
+        Ok(v1::UndoResponse { restored, removed, skipped, positions, began_us })
+    }
+
+    pub(crate) async fn erase(
+        &self,
+        call: &Call,
+        request: v1::EraseRequest,
+    ) -> Result<v1::EraseResponse> {
+        let v1::EraseRequest { database, collection, key, dropped } = request;
+        self.catch_up(call, None).await?;
+        let name =
+            if dropped { collection } else { self.managed_name(call, &database, &collection)? };
+        call.require(Object::Collection(&database, &name))?;
+        let erasure = Erasure {
+            database,
+            name,
+            key: key.map(convert::key_in).transpose()?,
+            only_dropped: dropped,
+        };
+        let asked = erasure.clone();
+        let Erased { segments, drops, objects, clones, families } =
+            self.lengthy(call, move |engine, cancel| engine.erase(&asked, cancel)).await?;
+        let mut answer = v1::EraseResponse { segments, drops, objects, ..Default::default() };
+        let mut snapshots = self.snapshots.list("").await.unwrap_or_else(|error| {
+            answer
+                .warnings
+                .push(format!("snapshots may have the rows, and cannot be listed: {error}"));
+            Vec::new()
+        });
+        let database = if erasure.database.is_empty() { "default" } else { &erasure.database };
+        let is_kin = |of: &SnapshotCollection| {
+            of.family.is_some_and(|it| families.contains(&it))
+                || of.database == database && of.spec.name == erasure.name
+        };
+        snapshots.retain(|listed| match listed {
+            Listed::Whole(manifest) => manifest.collections.iter().any(|of| is_kin(&of.collection)),
+            Listed::Damaged(..) => true,
+        });
+        answer.snapshots.extend(snapshots.iter().filter(|of| is_listed(call, of)).map(|listed| {
+            match listed {
+                Listed::Whole(manifest) => manifest.id.to_string(),
+                Listed::Damaged(id, _) => id.to_string(),
+            }
+        }));
+        let shown =
+            clones.iter().filter(|(database, name)| call.may(Object::Collection(database, name)));
+        answer.clones.extend(shown.map(|(database, name)| format!("{database}/{name}")));
+        let hidden = snapshots.len() + clones.len() - answer.snapshots.len() - answer.clones.len();
+        answer.warnings.extend((hidden > 0).then(|| {
+            format!(
+                "{hidden} more snapshots or clones may have the rows; an admin's erase names them"
+            )
+        }));
+        Ok(answer)
+    }
+
+    pub(crate) async fn verify_collection(
+        &self,
+        call: &Call,
+        request: v1::VerifyCollectionRequest,
+    ) -> Result<v1::VerifyCollectionResponse> {
+        let collection = self
+            .fresh_collection(call, Name { database: &request.database, name: &request.collection })
+            .await?;
+        let replicas = self.lengthy(call, move |_, cancel| collection.verify(cancel)).await?;
+        self.local.fits(v1::VerifyCollectionResponse {
+            replicas: replicas.into_iter().map(convert::verified_replica_out).collect(),
+        })
+    }
+
+    /// Checks the right on a name that need not exist. An alias gives the name of its collection.
+    fn managed_name(&self, call: &Call, database: &str, name: &str) -> Result<String> {
+        match self.local.engine.collection(database, name) {
+            Ok(_) => call.own_name(&self.local.engine, database, name),
+            Err(_) => call.require(Object::Collection(database, name)).map(|()| name.to_owned()),
+        }
+    }
+
+    /// The drop of a name that has this number, or the latest.
+    async fn find_drop(
+        &self,
+        call: &Call,
+        database: &str,
+        name: &str,
+        id: u64,
+    ) -> Result<KeptDrop> {
+        let drops = self.lengthy(call, |engine, cancel| engine.drops(cancel)).await?;
+        let find = |name: &str| {
+            drops.kept.iter().find(|of| of.is_of(database, Some(name)) && [0, of.id].contains(&id))
+        };
+        // The name of a dropped collection may have become an alias.
+        let own = if find(name).is_some() {
+            name.to_owned()
+        } else {
+            self.managed_name(call, database, name)?
+        };
+        call.require(Object::Collection(database, &own))?;
+        find(&own).cloned().ok_or_else(|| match drops.silent.first() {
+            Some((_, error)) => Error::unavailable(format!(
+                "no node that answers has this drop of `{name}`: {error}"
+            )),
+            None => Error::not_found(format!(
+                "no such drop of `{name}` is kept; `vicinal history` lists those that are"
+            )),
+        })
+    }
+
+    async fn bring_alias_back(
+        &self,
+        call: &Call,
+        database: &str,
+        alias: &str,
+        name: &str,
+    ) -> Result<()> {
+        if !call.may(Object::Collection(database, alias))
+            || self.local.engine.collection(database, alias).is_ok()
+        {
+            return Err(Error::conflict("its name is taken, or not yours to manage"));
+        }
+        let [database, alias, name] = [database, alias, name].map(str::to_owned);
+        self.change(call, None, move |engine, _| engine.set_alias(&database, &alias, &name, None))
+            .await
+            .map(drop)
+    }
+
+    /// Runs work that may take long. It stops when the client goes away.
+    async fn lengthy<T: Send + 'static>(
+        &self,
+        call: &Call,
+        work: impl FnOnce(&Engine, &Cancel) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let permit = Arc::clone(&self.history_calls.0).try_acquire_owned().map_err(|_| {
+            Error::exhausted(format!("{CALLS_MAX} calls of history are at work, which is the limit; try again when one has ended"))
+        })?;
+        let cancel = call.cancel(&self.local.clock, 0, None);
+        let until = cancel.cancel().clone();
+        let outcome = self
+            .changing(call, &cancel, move |engine| {
+                let _permit = permit;
+                work(engine, &until)
+            })
+            .await;
+        // The handler goes on, and its outcome counts.
+        call.record().facts.lock().change_outcome = None;
+        outcome
+    }
+}

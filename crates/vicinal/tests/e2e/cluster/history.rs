@@ -1,0 +1,23 @@
+//! Drops and erasure on three nodes.
+
+use super::rig::Rig;
+use crate::history::{builds, check_erased, contents, load, paste, say};
+
+#[test]
+fn a_drop_comes_back_without_a_node_and_erasure_reaches_all_71() {
+    let (mut rig, inputs) = (Rig::start(3, 1, &[]), tempfile::tempdir().expect("a directory"));
+    load(rig.server(0), inputs.path(), "near");
+    rig.until_whole();
+    let state =
+        |rig: &Rig| [0, 1].map(|at| (builds(rig.server(at)), contents(rig.server(at), "docs")));
+    let (before, dropped) = (state(&rig), say(rig.server(2), "drop -c docs -y"));
+    rig.kill(2);
+    paste(rig.server(1), &dropped);
+    assert!(state(&rig) == before);
+    say(rig.server(0), "delete -c docs --filter n<0");
+    let refusal = rig.server(0).fails(&["erase", "-c", "docs", "-y"]);
+    assert!(refusal.contains("node 3"), "{refusal}");
+    rig.restart(2);
+    rig.until_whole();
+    check_erased(rig.server(1), &[0, 1, 2].map(|node| rig.data(node)), &["erase -c docs -y"]);
+}

@@ -1,0 +1,59 @@
+//! A data directory with a past, a clone and a drop.
+
+use super::{check_released, kill_and_keep};
+use crate::process::{Server, Setup, write_file};
+use std::path::Path;
+
+/// The directory is to keep its past for a hundred years.
+fn setup(directory: &Path) -> Setup {
+    Setup::new(directory).with("HISTORY__KEEP_S", "3155760000")
+}
+
+fn answers(server: &Server) -> String {
+    let history: serde_json::Value =
+        serde_json::from_str(&server.run(&["history", "--json"])).expect("JSON");
+    format!("{}\n{}\n", history["collections"][0]["writes"], history["drops"])
+}
+
+fn take_all_back(server: &Server) {
+    let counts =
+        || ["docs", "gone"].map(|name| server.run(&["count", "-c", name]).trim().to_owned());
+    server.run(&["undrop", "-c", "gone"]);
+    assert_eq!(counts(), ["2", "7"]);
+    let writes: serde_json::Value =
+        serde_json::from_str(answers(server).lines().next().expect("a line")).expect("JSON");
+    for at in writes.as_array().expect("writes").iter().map(|write| &write["positions"][0]) {
+        server.run(&["undo", "-c", "docs", "--write", &format!("{}:{}", at["shard"], at["index"])]);
+    }
+    assert_eq!(counts(), ["9", "7"]);
+}
+
+#[test]
+fn the_past_of_released_versions_can_be_taken_back() {
+    check_released("past", setup, answers, take_all_back);
+}
+
+/// Also generates the folder `past` of a release.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_of_everything_with_a_past_survives_a_kill() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let (setup, rows) = (setup(directory.path()), directory.path().join("rows.jsonl"));
+    let server = setup.start();
+    write_file(
+        &rows,
+        (0..9).map(|id| format!("{{\"id\":{id},\"v\":[{id}.5,1.5]}}\n")).collect::<String>(),
+    );
+    server.run(&["import", "-c", "docs", &rows.display().to_string()]);
+    let delete = |filter| server.run(&["delete", "-c", "docs", "--filter", filter]);
+    delete("id < 2");
+    server.run(&["clone", "-c", "docs", "--into", "gone"]);
+    server.run(&["drop", "-c", "gone", "--yes"]);
+    delete("id < 6");
+    server.run(&["flush", "-c", "docs"]);
+    delete("id = 6");
+    let expected = answers(&server);
+    kill_and_keep(server, &setup, "past", &expected).await;
+    let server = setup.start();
+    assert_eq!(answers(&server), expected);
+    take_all_back(&server);
+}
