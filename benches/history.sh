@@ -7,6 +7,7 @@
 # The parts are: writes past limit far cluster searches verify undrop clone undo. The last five
 # share one load. DIR holds sift1m.base.u8.npy (or .zst) and sift1m.query.u8.npy. OLD is a program
 # without a past, which runs in turns with VICINAL. ROWS, PAIRS and SECONDS_EACH change the load.
+# The part limit ends after LIMIT_SECONDS=60 for each program.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh
@@ -22,7 +23,7 @@ need_files "$query"
 
 row() { printf '| %s | %s |\n' "$1" "$2"; }
 run() { "$new" "$@" 2>"$scratch/said" || fail "$*: $(<"$scratch/said")"; }
-put() { run import -c docs --json "$base" --limit "$@" | field rows_per_s | grep .; }
+put() { run import -c docs --json "$base" --limit "$@" | field seconds | awk -v rows="$1" '{ print rows / $1 }'; }
 rest() { run flush -c docs --wait-indexed >/dev/null && sleep 2 && settle; }
 rate() { run bench load -c docs --query "$query" --effort 64 --seconds "${SECONDS_EACH:-5}" --json | field qps | grep .; }
 past() { run history -c docs --json | field bytes; }
@@ -40,7 +41,7 @@ timed() {
 # create INDEX TIER
 create() {
     printf '%s\n' 'collection: docs' "tier: $2" 'columns: [{name: n, type: int64, nullable: true}]' \
-        "vectors: [{name: vector, dimension: 128, metric: l2, index: {type: $1}}]" >"$scratch/docs.yaml"
+        "vectors: [{name: vector, dimension: 128, metric: l2, index: {kind: $1}}]" >"$scratch/docs.yaml"
     run apply -f "$scratch/docs.yaml" >/dev/null
 }
 
@@ -96,13 +97,19 @@ part_past() {
     crash
 }
 
-# Forty rounds over all rows would take too long, so a tenth of them is live.
+# Forty rounds over all rows would take too long, so a tenth of them is live. An import repeats refused
+# writes, so the server counts them.
 limit_once() {
-    local live=$((rows > 400000 ? rows / 10 : 40000)) refused=0 began=$SECONDS
+    local live=$((rows > 1000000 ? rows / 10 : 100000)) most=${LIMIT_SECONDS:-60} rounds=0 refused began=$SECONDS
     VICINAL_STORAGE__LIMIT_BYTES=$((live * 2080)) VICINAL_STORAGE__DISK_RESERVE_BYTES=$((live * 260)) start fresh
     create FLAT near
-    for _ in {1..40}; do "$new" import -c docs --upsert --limit "$live" "$base" &>/dev/null || ((++refused)); done
-    row "upserts of ten times a limit of $((live * 2080)) bytes, $1" "$refused of 40 imports failed, in $((SECONDS - began)) s"
+    while ((rounds < 40 && SECONDS - began < most)); do
+        timeout "$most" "$new" import -c docs --upsert --limit "$live" "$base" &>"$scratch/said" || break
+        ((++rounds))
+    done
+    say "the last import: $(tail -n 1 "$scratch/said")"
+    refused=$(curl -fsS "$VICINAL_HTTP__ADDRESS/metrics" | awk 'tolower($0) ~ /^[^#]*resource_?exhausted/ { n += $NF } END { print n + 0 }')
+    row "upserts of ten times a limit of $((live * 2080)) bytes, $1" "$rounds of 40 rounds, $refused refusals, in $((SECONDS - began)) s"
     crash
 }
 part_limit() { in_turns 1 limit_once; }

@@ -935,6 +935,16 @@ export interface Calls {
   "Collections/RenameCollection": { request: vicinal_v1_RenameCollectionRequest; answer: vicinal_v1_RenameCollectionResponse };
   /** Points an alias at a collection, replacing its previous target. It needs the right `manage`. */
   "Collections/SetAlias": { request: vicinal_v1_SetAliasRequest; answer: vicinal_v1_SetAliasResponse };
+  /** Makes a writable copy of a collection, which shares its files. It also brings a drop back. It needs the right `manage`. */
+  "History/CloneCollection": { request: vicinal_v1_CloneCollectionRequest; answer: vicinal_v1_CloneCollectionResponse };
+  /** Says how far back one can go, and lists the drops and the writes that ended many rows. It needs the right `manage`. */
+  "History/DescribeHistory": { request: vicinal_v1_DescribeHistoryRequest; answer: vicinal_v1_DescribeHistoryResponse };
+  /** Removes what is deleted or dropped from all nodes and from the store. It is safe to repeat. It needs the right `manage`. */
+  "History/Erase": { request: vicinal_v1_EraseRequest; answer: vicinal_v1_EraseResponse };
+  /** Writes earlier rows again and deletes new ones. It is not atomic, and a second run does the rest. It needs the right `manage`. */
+  "History/Undo": { request: vicinal_v1_UndoRequest; answer: vicinal_v1_UndoResponse };
+  /** Has every replica read and check its files, and walk its graphs. It needs the right `manage`. */
+  "History/VerifyCollection": { request: vicinal_v1_VerifyCollectionRequest; answer: vicinal_v1_VerifyCollectionResponse };
   /** Groups the rows that pass a filter and computes exact aggregates: counts by value, minimums, maximums, sums and means. It needs the right `read`. */
   "Rows/Aggregate": { request: vicinal_v1_AggregateRequest; answer: vicinal_v1_AggregateResponse };
   /** Counts the rows of a collection, or those that pass a filter. It needs the right `read`. */
@@ -1365,7 +1375,12 @@ export type plain_DescribeCollectionResponse = {
   tiering?: plain_Tiering | undefined;
 };
 
-export type plain_DropCollectionResponse = { [key: string]: unknown };
+export type plain_DropCollectionResponse = {
+  /** History.CloneCollection brings it back by this number. 0 if nothing was kept. */
+  drop_id: number;
+  /** What could not be kept, and why. Empty if all was, or if `history.keep_s` is 0. */
+  not_kept: string;
+};
 
 /** A vector column with its model. */
 export type plain_EmbeddedColumn = {
@@ -2262,6 +2277,35 @@ export type vicinal_v1_ClaimStoreResponse = {
   ownerNumber?: string | undefined;
 };
 
+export type vicinal_v1_CloneCollectionRequest = {
+  /** The moment as a time before now by the server's clock, in place of `at_us`. */
+  agoUs?: string | undefined;
+  /** The moment. Default: now, or the time of the drop. */
+  atUs?: string | undefined;
+  /** Name or alias. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+  /** Copy this drop of that name. */
+  dropId?: string | undefined;
+  /** Copy the latest drop of that name. A dropped collection gets those of its aliases that are free. */
+  dropped?: boolean | undefined;
+  /** The name of the copy, in the same database. Default for a drop: the name that it had. */
+  into?: string | undefined;
+};
+
+export type vicinal_v1_CloneCollectionResponse = {
+  /** The aliases that came back. */
+  aliases?: Array<string> | undefined;
+  /** The name of the copy. */
+  collection?: string | undefined;
+  /** The copy has the writes up to these positions of the original. */
+  positions?: Array<vicinal_v1_Position> | undefined;
+  rows?: string | undefined;
+  /** How the copy differs from what one might expect. That of a moment has no `ttl`. */
+  warnings?: Array<string> | undefined;
+};
+
 /** One server of a cluster. */
 export type vicinal_v1_ClusterNode = {
   /** The CPU time of these builds, in milliseconds. */
@@ -2311,6 +2355,17 @@ export type vicinal_v1_CodecWork = {
   inBytes?: string | undefined;
   outBytes?: string | undefined;
   timeUs?: string | undefined;
+};
+
+/** The past of one collection. */
+export type vicinal_v1_CollectionHistory = {
+  /** The size of its past on the disk, for one replica of each shard. */
+  bytes?: string | undefined;
+  collection?: string | undefined;
+  /** The earliest moment in reach. 0 if all is in reach since the collection was created. */
+  earliestUs?: string | undefined;
+  /** The last 100 writes that had a filter or ended 100 rows of a shard, the latest first. */
+  writes?: Array<vicinal_v1_PastWrite> | undefined;
 };
 
 /** A declared collection. */
@@ -2608,6 +2663,24 @@ export type vicinal_v1_DescribeCollectionResponse = {
   tiering?: vicinal_v1_Tiering | undefined;
 };
 
+export type vicinal_v1_DescribeHistoryRequest = {
+  /** Name or alias, also of a dropped collection. Default: all that the caller may manage. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+};
+
+export type vicinal_v1_DescribeHistoryResponse = {
+  /** By name. */
+  collections?: Array<vicinal_v1_CollectionHistory> | undefined;
+  /** The latest first. */
+  drops?: Array<vicinal_v1_KeptDrop> | undefined;
+  /** The setting `history.keep_s` of the node that answers. */
+  keepS?: string | undefined;
+  /** What is missing from this answer, such as the drops of a node that is away. */
+  warnings?: Array<string> | undefined;
+};
+
 /** Which values come first. - `DIRECTION_ASCENDING`: Smallest first. - `DIRECTION_DESCENDING`: Largest first. */
 export type vicinal_v1_Direction = "DIRECTION_UNSPECIFIED" | "DIRECTION_ASCENDING" | "DIRECTION_DESCENDING";
 
@@ -2649,7 +2722,12 @@ export type vicinal_v1_DropCollectionRequest = {
   options?: vicinal_v1_WriteOptions | undefined;
 };
 
-export type vicinal_v1_DropCollectionResponse = { [key: string]: never };
+export type vicinal_v1_DropCollectionResponse = {
+  /** History.CloneCollection brings it back by this number. 0 if nothing was kept. */
+  dropId?: string | undefined;
+  /** What could not be kept, and why. Empty if all was, or if `history.keep_s` is 0. */
+  notKept?: string | undefined;
+};
 
 export type vicinal_v1_DropColumnRequest = {
   /** Name or alias. */
@@ -2663,7 +2741,12 @@ export type vicinal_v1_DropColumnRequest = {
   text?: string | undefined;
 };
 
-export type vicinal_v1_DropColumnResponse = { [key: string]: never };
+export type vicinal_v1_DropColumnResponse = {
+  /** History.CloneCollection brings it back by this number. 0 if nothing was kept. */
+  dropId?: string | undefined;
+  /** What could not be kept, and why. Empty if all was, or if `history.keep_s` is 0. */
+  notKept?: string | undefined;
+};
 
 export type vicinal_v1_DropDatabaseRequest = {
   database?: string | undefined;
@@ -2765,6 +2848,32 @@ export type vicinal_v1_Embedding = {
   queryPrefix?: string | undefined;
   /** Put before the text of a row. Default: as for `own_name`. */
   rowPrefix?: string | undefined;
+};
+
+export type vicinal_v1_EraseRequest = {
+  /** Name or alias, also of a dropped collection. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+  /** Erase only the dropped collections of that name, even if none is kept any more. */
+  dropped?: boolean | undefined;
+  /** With a shard key: only the deleted rows of this tenant have to go. */
+  key?: vicinal_v1_Value | undefined;
+};
+
+export type vicinal_v1_EraseResponse = {
+  /** Clones and originals that may still have them, dropped ones too, as `database/name`. */
+  clones?: Array<string> | undefined;
+  /** Drops that can no longer be brought back. */
+  drops?: string | undefined;
+  /** Objects that were removed from the store. */
+  objects?: string | undefined;
+  /** Segments that were written anew. */
+  segments?: string | undefined;
+  /** Snapshots in the server's own store that may still have the rows. */
+  snapshots?: Array<string> | undefined;
+  /** What these lists may lack, and why. */
+  warnings?: Array<string> | undefined;
 };
 
 /** Rows and vectors. The rows need not pass any filter of the search. */
@@ -3367,6 +3476,21 @@ export type vicinal_v1_Jobs = {
   waiting?: string | undefined;
 };
 
+/** A collection as it was before it, or some of its columns, were dropped. */
+export type vicinal_v1_KeptDrop = {
+  /** The size of its files, for one replica of each shard. */
+  bytes?: string | undefined;
+  collection?: string | undefined;
+  /** Empty if the whole collection was dropped. */
+  columns?: Array<string> | undefined;
+  /** For `drop_id` of a clone. */
+  id?: string | undefined;
+  /** False if no node that answers has one of its shards. It cannot be brought back then. */
+  isWhole?: boolean | undefined;
+  rows?: string | undefined;
+  timeUs?: string | undefined;
+};
+
 export type vicinal_v1_Key = {
   claims?: { [key: string]: vicinal_v1_FilterValue } | undefined;
   /** Times are microseconds since 1970. */
@@ -3710,6 +3834,19 @@ export type vicinal_v1_OrderBy = {
   column?: string | undefined;
   /** Default: ASCENDING. */
   direction?: vicinal_v1_Direction | undefined;
+};
+
+/** A write that can be undone. */
+export type vicinal_v1_PastWrite = {
+  /** The rows that it deleted or replaced. */
+  ended?: string | undefined;
+  /** Whether a filter chose its rows. */
+  hasFilter?: boolean | undefined;
+  /** `delete`, `update`, `upsert` or `insert`. */
+  kind?: string | undefined;
+  /** One for each shard whose rows it changed. */
+  positions?: Array<vicinal_v1_Position> | undefined;
+  timeUs?: string | undefined;
 };
 
 export type vicinal_v1_PhaseTime = {
@@ -5085,6 +5222,39 @@ export type vicinal_v1_Ttl = {
   column?: string | undefined;
 };
 
+/** It takes one of `positions`, `since_us` and `ago_us`. */
+export type vicinal_v1_UndoRequest = {
+  /** The same, as a time before now by the server's clock. */
+  agoUs?: string | undefined;
+  /** Name or alias. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+  /** Only count. */
+  dryRun?: boolean | undefined;
+  /** Only rows that pass, before or after the writes. */
+  filter?: vicinal_v1_Filter | undefined;
+  /** With a shard key: only the rows of this tenant. */
+  key?: vicinal_v1_Value | undefined;
+  /** The writes to take back, as their answers name them. */
+  positions?: Array<vicinal_v1_Position> | undefined;
+  /** Take back all writes after this moment. */
+  sinceUs?: string | undefined;
+};
+
+export type vicinal_v1_UndoResponse = {
+  /** A moment just before them. */
+  beganUs?: string | undefined;
+  /** The writes that it made. They can be undone in turn. */
+  positions?: Array<vicinal_v1_Position> | undefined;
+  /** New rows that were deleted. */
+  removed?: string | undefined;
+  /** Rows that were written again. */
+  restored?: string | undefined;
+  /** Rows that were left alone, because another write has changed them since. */
+  skipped?: string | undefined;
+};
+
 /** Fields that are left out stay as they are. */
 export type vicinal_v1_UpdateKeyRequest = {
   claims?: vicinal_v1_ClaimMap | undefined;
@@ -5275,11 +5445,36 @@ export type vicinal_v1_Vectors = {
   sparse?: vicinal_v1_SparseVectors | undefined;
 };
 
+/** What one replica has found. */
+export type vicinal_v1_VerifiedReplica = {
+  bytes?: string | undefined;
+  /** The files that were read, and their size. */
+  files?: string | undefined;
+  nodeId?: string | undefined;
+  /** Each damage with what was done about it, or why the replica was not checked. Empty if all is well. */
+  problems?: Array<string> | undefined;
+  shard?: string | undefined;
+  /** Live rows that no walk of their graph can reach. */
+  unreachableRows?: string | undefined;
+};
+
 export type vicinal_v1_VerifiedSnapshot = {
   bytes?: string | undefined;
   /** The damaged files; empty if the snapshot is intact. */
   damaged?: Array<vicinal_v1_DamagedFile> | undefined;
   files?: string | undefined;
+};
+
+export type vicinal_v1_VerifyCollectionRequest = {
+  /** Name or alias. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+};
+
+export type vicinal_v1_VerifyCollectionResponse = {
+  /** By shard and node. */
+  replicas?: Array<vicinal_v1_VerifiedReplica> | undefined;
 };
 
 export type vicinal_v1_VerifySnapshotRequest = {

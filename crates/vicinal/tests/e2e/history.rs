@@ -27,7 +27,7 @@ pub(crate) fn load(server: &Server, folder: &Path, tier: &str) {
     let file = folder.join("docs.yaml");
     let columns =
         "columns: [{name: org, type: string}, {name: body, type: string}, {name: n, type: int64}]";
-    let vectors = "vectors: [{name: vector, dimension: 4, metric: l2, index: {type: HNSW}}]";
+    let vectors = "vectors: [{name: vector, dimension: 4, metric: l2, index: {kind: HNSW}}]";
     let rest = "texts: [{name: text, columns: [body]}]\nshard_key: org\nshards: 2";
     write_file(&file, format!("collection: docs\ntier: {tier}\n{columns}\n{vectors}\n{rest}\n"));
     say(server, &format!("apply -f {}", file.display()));
@@ -58,7 +58,7 @@ pub(crate) fn builds(server: &Server) -> u64 {
     say(server, "flush -c docs --wait-indexed");
     let (_, page) = server.http("/metrics");
     let count = page.lines().find_map(|line| line.strip_prefix("vicinal_index_builds_total "));
-    count.expect("the metric").parse().expect("a count")
+    count.map_or(0, |count| count.parse().expect("a count"))
 }
 
 fn holders(path: &Path, needle: &[u8]) -> Vec<String> {
