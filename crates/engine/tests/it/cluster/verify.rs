@@ -7,7 +7,7 @@ use crate::fixture::{NAME, delete, flush, insert, nearest, options, range, rows,
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
-use vicinal_engine::{Engine, EngineOptions, JobKind, Write};
+use vicinal_engine::{Engine, EngineOptions, JobKind, NodeState, Write};
 use vicinal_shard::Verified;
 use vicinal_storage::{Disk as _, SectionFile, SectionWriter, SimDisk};
 use vicinal_types::{
@@ -47,6 +47,10 @@ fn wait_from(cluster: &Cluster, node: u64, first: i64) {
 
 /// The results of the replicas that have problems.
 fn verify(cluster: &Cluster) -> Vec<Verified> {
+    // A node that has just started counts as away until it reports.
+    until("all nodes are up", || {
+        cluster.node(1).cluster_status().nodes.iter().all(|it| it.state == NodeState::Up)
+    });
     let all = cluster.node(1).named("", NAME).and_then(|it| it.verify(&Cancel::never()));
     let all = all.expect("a verify").into_iter().map(|of| of.verified);
     all.filter(|verified| !verified.problems.is_empty()).collect()
@@ -125,7 +129,8 @@ fn a_graph_with_cut_links_is_built_again_and_not_fetched() {
     new.finish().expect("room");
     let engine = cluster.start(3);
     wait_from(&cluster, 3, 10);
-    assert!((89..=90).contains(&verify(&cluster)[0].unreachable_rows), "all but the root");
+    let found = verify(&cluster);
+    assert!((89..=90).contains(&found[0].unreachable_rows), "all but the root: {found:?}");
     flush(&engine);
     assert!(verify(&cluster).is_empty() && !files(&cluster, 3, "index").contains(&path));
     assert_eq!(nearest(&engine, 50, 0, 1), [50]);
