@@ -7,7 +7,7 @@
 # The parts are: writes past limit far cluster searches verify undrop clone undo. The last five
 # share one load. DIR holds sift1m.base.u8.npy (or .zst) and sift1m.query.u8.npy. OLD is a program
 # without a past, which runs in turns with VICINAL. ROWS, PAIRS and SECONDS_EACH change the load.
-# The part limit ends after LIMIT_SECONDS=60 for each program.
+# The part limit ends after LIMIT_SECONDS=60 for each program. LIMIT_RATE bounds its rows a second.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh
@@ -104,7 +104,8 @@ limit_once() {
     VICINAL_STORAGE__LIMIT_BYTES=$((live * 2080)) VICINAL_STORAGE__DISK_RESERVE_BYTES=$((live * 260)) start fresh
     create FLAT near
     while ((rounds < 40 && SECONDS - began < most)); do
-        timeout "$most" "$new" import -c docs --upsert --limit "$live" "$base" &>"$scratch/said" || break
+        timeout "$most" "$new" import -c docs --upsert --limit "$live" --rate "${LIMIT_RATE:-1000000}" "$base" \
+            &>"$scratch/said" || break
         ((++rounds))
     done
     say "the last import: $(tail -n 1 "$scratch/said")"
