@@ -1,7 +1,6 @@
 //! The past where the simulations do not reach: counts, limits, room, other releases, and erased bytes.
 
-use crate::blocking::*;
-use crate::cluster::rig::{Rig, until};
+use crate::cluster::rig::{Cluster, until};
 use crate::crash::past::{erasure, undrop};
 use crate::crash::scheduler::work;
 use crate::crash::world::Collection;
@@ -217,7 +216,7 @@ fn an_erasure_names_the_clones_and_leaves_no_byte() {
 
 #[test]
 fn a_new_replica_gets_the_past_and_an_erasure_needs_every_node() {
-    let mut rig = Rig::of(1);
+    let mut rig = Cluster::of(1);
     rig.node(1).create_collection("", spec(Metric::L2), None).expect("a declaration");
     let micros = slip(&rig.node(1), moment);
     let (second, _) = (rig.add(), rig.add());

@@ -305,10 +305,14 @@ fn wrong_changes_of_columns_are_refused_with_the_reason() {
     let kind = VectorType::new(4, ElementType::F32, Metric::L2).expect("a right type");
     let vector = Column::vector(ColumnId::default(), "x", kind);
     refused(add(vector), ErrorKind::Invalid, "vector column `x` cannot be added");
-    refused(drop_column("m"), ErrorKind::NotFound, "there is no column `m`; there are `v`");
+    refused(
+        drop_column("m").map(drop),
+        ErrorKind::NotFound,
+        "there is no column `m`; there are `v`",
+    );
     drop_column("w").expect("one of two vector columns");
-    refused(drop_column("v"), ErrorKind::Invalid, "the last vector column");
-    let nowhere = engine.drop_column("", "nowhere", "n", None);
+    refused(drop_column("v").map(drop), ErrorKind::Invalid, "the last vector column");
+    let nowhere = engine.drop_column("", "nowhere", "n", None).map(drop);
     refused(nowhere, ErrorKind::NotFound, "no collection or alias `nowhere`");
     engine.close();
 }

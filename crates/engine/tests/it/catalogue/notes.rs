@@ -76,7 +76,7 @@ fn notes_for_an_earlier_state_of_the_collection_are_a_conflict() {
         |engine| engine.set_notes(change(engine, b"first"), None, None),
         |engine| engine.add_column("", NAME, column("late"), None).map(drop),
         |engine| engine.rename_collection(("", NAME), ("", "other"), None),
-        |engine| engine.drop_collection("", NAME, None),
+        |engine| engine.drop_collection("", NAME, None).map(drop),
         |engine| {
             engine.drop_collection("", NAME, None)?;
             engine.create_collection("", spec(Metric::L2), None).map(drop)

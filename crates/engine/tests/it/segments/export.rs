@@ -43,10 +43,10 @@ fn writes_merges_and_drops_between_pages_do_not_show() {
     let changes: [&dyn Fn(); 6] = [
         &|| drop(upsert(&engine, &range(100..400), 2).expect("rows")),
         &|| drop(delete(&engine, &range(50..250)).expect("a delete")),
-        &|| engine.drop_column("", NAME, "word", None).expect("dropped"),
+        &|| engine.drop_column("", NAME, "word", None).map(drop).expect("dropped"),
         &|| assert!(flush(&engine) > 0),
         &|| assert_eq!(engine.compact("", NAME, &Cancel::never()).expect("merged"), 1),
-        &|| engine.drop_collection("", NAME, None).expect("dropped"),
+        &|| engine.drop_collection("", NAME, None).map(drop).expect("dropped"),
     ];
     let mut changes = changes.into_iter();
     for export in [all, even] {

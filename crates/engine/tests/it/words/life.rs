@@ -80,7 +80,9 @@ fn a_crash_in_a_flush_or_a_merge_changes_no_score() {
     rig.flush();
     rig.upsert(60);
     rig.delete(400);
-    NAMES[1..].iter().for_each(|name| rig.engine.drop_collection("", name, None).unwrap());
+    NAMES[1..]
+        .iter()
+        .for_each(|name| rig.engine.drop_collection("", name, None).map(drop).unwrap());
     let (expected, before) = (answer(&rig, "one"), rig.disk.fork(0));
     for call in 0.. {
         rig.disk = before.fork(call);

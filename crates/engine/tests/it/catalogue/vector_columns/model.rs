@@ -64,7 +64,7 @@ impl Model {
         let write = match random.random_range(0..20) {
             0 => {
                 self.0.remove(name);
-                return engine.drop_column("", NAME, name, None);
+                return engine.drop_column("", NAME, name, None).map(drop);
             }
             1 | 2 => return engine.flush("", NAME, true, &Cancel::never()).map(drop),
             3 | 4 => return engine.compact("", NAME, &Cancel::never()).map(drop),
