@@ -45,6 +45,9 @@ const OF_ROWS: [&str; 16] = [
 /// Small files share a write up to so many chunks.
 const BATCH_CHUNKS: usize = 128;
 
+/// The feature level of the writes that replace the chunks of a file.
+const REPLACING_LEVEL: u32 = 16;
+
 /// The id and the start of each chunk of a file.
 type Places = BTreeSet<(String, i64)>;
 
@@ -211,6 +214,14 @@ async fn open(
                 spec.name()
             )));
         }
+    }
+    // Only an admin may see the level. For others, the first write is refused.
+    let level = client.cluster_status().await.ok().and_then(|status| status.level);
+    if let Some(level) = level.filter(|level| level.is_held && level.in_force < REPLACING_LEVEL) {
+        return Err(Failure::new(format!(
+            "documents need feature level {REPLACING_LEVEL}, but the level is held at {}; raise it with `vicinal cluster upgrade`, which ends the way back to an earlier release",
+            level.in_force
+        )));
     }
     client.create(tiering.declare(declaration(spec, files))?).await?;
     output::note(format_args!(

@@ -57,6 +57,11 @@ impl Forest {
                     "a facet has a limit of 1 to {GROUPS_MAX}, and at most {RANGE_BOUNDS_MAX} bounds"
                 )));
             }
+            if by.column == Schema::ID_NAME {
+                return Err(Error::invalid(
+                    "a facet cannot count by `id`; name a column, or ask for the `total`",
+                ));
+            }
             let column = KeyColumn::new(schema, by, bounds)?.column();
             let id = column.column.id;
             asked.bounds =

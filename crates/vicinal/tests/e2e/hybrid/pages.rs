@@ -11,6 +11,7 @@ fn a_page_has_a_total_facets_an_order_and_snippets() {
     desk.shows("search -c c --text dog~cats --facet tags", "cats");
     desk.shows("search -c c --text sleep --snippets 12 --columns v", "«sleeps»");
     desk.refuses("search -c c --text dog --facet bodi", "body");
+    desk.refuses("search -c c --text dog --facet id", "cannot count by `id`");
     desk.refuses("search -c c --text dog --rerank marco", "marco");
 }
 
@@ -36,6 +37,14 @@ fn a_second_import_of_a_folder_writes_only_what_has_changed() {
     );
     desk.put("notes/c.txt", "\0\0\0")
         .refuses("import -c notes notes --documents --id x", "--documents");
+}
+
+#[test]
+fn a_folder_under_a_held_level_creates_no_collection() {
+    let desk = Desk::new();
+    desk.put("notes/a.md", "Dogs bark.").run("cluster hold 15");
+    desk.refuses("import -c notes notes", "need feature level 16");
+    assert!(!desk.run("list").contains("notes"));
 }
 
 #[test]
