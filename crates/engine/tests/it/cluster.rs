@@ -7,6 +7,7 @@ mod identity;
 mod layout;
 mod moves;
 mod recovery;
+mod renewal;
 pub(crate) mod rig;
 mod seeds;
 mod snapshots;

@@ -10,6 +10,6 @@ mod patterns;
 mod pruning;
 mod ranking;
 mod requests;
-mod rig;
+pub(crate) mod rig;
 mod shaped;
 mod shaping;

@@ -110,7 +110,7 @@ pub(super) fn under(of: CollectionHandle, rule: &str) -> CollectionHandle {
     of.on_terms(Terms { rule: Some(Arc::new(filter(rule))), ..Terms::default() })
 }
 
-pub(super) fn text(text: &str) -> Stage {
+pub(crate) fn text(text: &str) -> Stage {
     let kind = StageKind::Text {
         index: String::new(),
         text: text.into(),
@@ -122,7 +122,7 @@ pub(super) fn text(text: &str) -> Stage {
     Stage::new(kind, Vec::new())
 }
 
-pub(super) fn best(top: Stage, k: usize) -> TreeSearch {
+pub(crate) fn best(top: Stage, k: usize) -> TreeSearch {
     TreeSearch {
         trees: vec![top],
         common: Search::new(VectorInput::Floats(Vec::new()), k),
@@ -132,7 +132,7 @@ pub(super) fn best(top: Stage, k: usize) -> TreeSearch {
     }
 }
 
-pub(super) fn search(of: &CollectionHandle, search: &TreeSearch) -> Result<TreeAnswer> {
+pub(crate) fn search(of: &CollectionHandle, search: &TreeSearch) -> Result<TreeAnswer> {
     wait_for(|done| of.search_trees(search.clone(), &[], Cancel::never(), done))
 }
 
@@ -157,7 +157,7 @@ pub(super) fn by_parts(
 }
 
 /// The ids and scores of the first tree.
-pub(super) fn hits(answer: &TreeAnswer) -> Vec<(i64, f32)> {
+pub(crate) fn hits(answer: &TreeAnswer) -> Vec<(i64, f32)> {
     let Ids::Int(ids) = &answer.found.results[0].rows.ids else { panic!("integer ids") };
     ids.iter().copied().zip(answer.found.results[0].scores.iter().copied()).collect()
 }
