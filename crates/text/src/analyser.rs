@@ -111,8 +111,10 @@ impl Analyser {
             Accents::Fold => "fold",
             Accents::Keep => "keep",
         };
-        let label = format!("{} {} {split} {accents}", self.version, self.language.name());
-        label.chars().chain(self.symbols.iter()).collect()
+        let version = self.version.to_string();
+        let mut label = [version.as_str(), self.language.name(), split, accents].join(" ");
+        label.extend(self.symbols.iter());
+        label
     }
 
     /// Whether it has the first version. That has no other spellings, and its queries no operators.

@@ -19,23 +19,25 @@ use vicinal_types::limits::{
 };
 
 /// What a text asks for. A row needs some of its units, and must meet all its conditions.
+///
+/// Its lists ascend and have no repeats. As trees, each would take most of a kilobyte.
 #[derive(Clone)]
 pub struct Query {
     analyser: Analyser,
     has_positions: bool,
-    words: BTreeMap<String, QueryWord>,
+    words: Vec<(String, QueryWord)>,
     /// The different words as a person counts them, without stop words.
-    units: BTreeSet<Condition>,
-    required: BTreeSet<Phrase>,
-    excluded: BTreeSet<Phrase>,
+    units: Vec<Condition>,
+    required: Vec<Phrase>,
+    excluded: Vec<Phrase>,
     /// The other conditions, which have `OR` or brackets.
-    compound: BTreeSet<Condition>,
+    compound: Vec<Condition>,
     /// Those of its words and of its phrases' words that stand for several.
     patterns: BTreeMap<String, Pattern>,
     /// For a pattern: the key of the typed word alone, and the share of its weight that the pattern keeps.
     typed: BTreeMap<String, (String, f64)>,
     /// The words and phrases that highlights show.
-    marks: BTreeSet<Condition>,
+    marks: Vec<Condition>,
     /// The forms of the patterns among those words.
     highlighted: OnceLock<Forms>,
 }
@@ -177,30 +179,26 @@ impl Query {
         let clause = builder.clause(&items(), How { reading, is_scored: true, column: None })?;
         let Builder { words, patterns, typed, mut marks, .. } = builder;
         let (units, required, excluded) = clause.settled(&mut marks);
-        let (mut phrases, mut compound) = ([BTreeSet::new(), BTreeSet::new()], BTreeSet::new());
-        let mut others = [Vec::new(), Vec::new()];
+        let (mut phrases, mut others) = ([Vec::new(), Vec::new()], [Vec::new(), Vec::new()]);
         for (side, conditions) in [required, excluded].into_iter().enumerate() {
             for condition in conditions {
                 match condition {
-                    Condition::Phrase(phrase) => _ = phrases[side].insert(phrase),
+                    Condition::Phrase(phrase) => phrases[side].push(phrase),
                     Condition::Word(_) | Condition::Any(_) | Condition::All(..) => {
                         others[side].push(condition)
                     }
                 }
             }
         }
-        let ([required, excluded], [all, none]) = (phrases, others);
-        compound.extend(all);
+        let ([required, excluded], [mut compound, none]) = (phrases.map(distinct), others);
         if !none.is_empty() {
-            compound.insert(Condition::All(vec![Condition::Any(units.clone())], none));
+            compound.push(Condition::All(vec![Condition::Any(units.clone())], none));
         }
-        let (analyser, has_positions, units) =
-            (rules.analyser, rules.has_positions, units.into_iter().collect());
-        let highlighted = OnceLock::new();
-        Self {
-            analyser,
-            has_positions,
-            words,
+        let [units, compound, marks] = [units, compound, marks].map(distinct);
+        let query = Self {
+            analyser: rules.analyser,
+            has_positions: rules.has_positions,
+            words: words.into_iter().collect(),
             units,
             required,
             excluded,
@@ -208,9 +206,10 @@ impl Query {
             patterns,
             typed,
             marks,
-            highlighted,
-        }
-        .checked()
+            highlighted: OnceLock::new(),
+        };
+        query.check()?;
+        Ok(query)
     }
 
     /// The different words that count in a score, in the order of their bytes. A pattern stands here
@@ -222,10 +221,10 @@ impl Query {
     /// How much each of those counts, given the rows that have each. A pattern leaves a part of its
     /// weight to the typed word, if some row has that.
     pub fn weights(&self, word_rows: &[u64]) -> Vec<f64> {
-        let mut weights = Vec::from_iter(self.words.values().map(|word| f64::from(word.count)));
-        let keys = Vec::from_iter(self.words.keys().filter(|_| !self.typed.is_empty()));
+        let mut weights = Vec::from_iter(self.words().map(|(_, word)| f64::from(word.count)));
         for (key, (typed, share)) in &self.typed {
-            let [own, typed] = [key, typed].map(|key| keys.partition_point(|other| *other < key));
+            let [own, typed] =
+                [key, typed].map(|key| self.words.partition_point(|(other, _)| other < key));
             if word_rows[typed] > 0 {
                 weights[typed] += (1.0 - share) * weights[own];
                 weights[own] *= share;
@@ -272,7 +271,7 @@ impl Query {
 
     /// The keys of all lists that it reads, with those of markers. A pattern has only its own.
     pub fn keys(&self) -> BTreeSet<String> {
-        let mut keys = BTreeSet::from_iter(self.words.keys().cloned());
+        let mut keys = BTreeSet::from_iter(self.words().map(|(key, _)| key.to_owned()));
         for phrase in self.phrases() {
             keys.extend(phrase.keys().flat_map(|key| [key.to_owned(), end_key(key)]));
             keys.extend(phrase.column.iter().flat_map(|at| [*at, at + 1].map(column_key)));
@@ -295,15 +294,11 @@ impl Query {
     }
 
     /// A pattern counts as its word, so a star never takes a text past the limit.
-    fn checked(self) -> Result<Self, QueryError> {
-        self.check().map(|()| self)
-    }
-
     fn check(&self) -> Result<(), QueryError> {
         let keys = self
             .words
-            .keys()
-            .map(String::as_str)
+            .iter()
+            .map(|(key, _)| key.as_str())
             .chain(self.phrases().into_iter().flat_map(Phrase::keys));
         if keys.clone().count() <= QUERY_TYPO_WORDS_MAX {
             return Ok(());
@@ -318,6 +313,12 @@ impl Query {
     }
 }
 
+fn distinct<T: Ord>(mut all: Vec<T>) -> Vec<T> {
+    all.sort_unstable();
+    all.dedup();
+    all
+}
+
 /// Cursors hold a hash of this, so it stays as it is. The keys of the words say all about patterns.
 impl fmt::Debug for Query {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -326,10 +327,12 @@ impl fmt::Debug for Query {
         let analyser = format_args!(
             "Analyser {{ language: {language:?}, split: {split:?}, accents: {accents:?} }}"
         );
-        out.field("analyser", &analyser).field("words", &self.words);
-        out.field("required", &self.required).field("excluded", &self.excluded);
+        out.field("analyser", &analyser).field("words", &BTreeMap::from_iter(self.words()));
+        out.field("required", &BTreeSet::from_iter(&self.required))
+            .field("excluded", &BTreeSet::from_iter(&self.excluded));
         if !self.analyser.is_first() {
-            out.field("units", &self.units).field("compound", &self.compound);
+            out.field("units", &BTreeSet::from_iter(&self.units))
+                .field("compound", &BTreeSet::from_iter(&self.compound));
         }
         out.finish()
     }

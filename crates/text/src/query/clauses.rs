@@ -19,7 +19,7 @@ pub(super) struct Builder<'a> {
     pub(super) words: BTreeMap<String, QueryWord>,
     pub(super) patterns: BTreeMap<String, Pattern>,
     pub(super) typed: BTreeMap<String, (String, f64)>,
-    pub(super) marks: BTreeSet<Condition>,
+    pub(super) marks: Vec<Condition>,
 }
 
 /// What an item takes over from those around it.
@@ -59,7 +59,7 @@ impl Clause {
     /// Its units, and what is required and excluded.
     pub(super) fn settled(
         self,
-        marks: &mut BTreeSet<Condition>,
+        marks: &mut Vec<Condition>,
     ) -> (Vec<Condition>, Vec<Condition>, Vec<Condition>) {
         if self.units.is_empty() {
             marks.extend(self.stopped.iter().cloned());
@@ -119,7 +119,7 @@ impl<'a> Builder<'a> {
 
     /// What some items ask of a row together. None if they have no word that it should have.
     fn condition(&mut self, items: &[Item], how: How) -> Result<Option<Condition>, QueryError> {
-        let mut unshown = BTreeSet::new();
+        let mut unshown = Vec::new();
         let clause = self.clause(items, how)?;
         let (units, mut all, none) =
             clause.settled(if how.is_scored { &mut self.marks } else { &mut unshown });
