@@ -10,6 +10,8 @@ use vicinal_text::{Query, end_key};
 pub struct Postings {
     head: Head,
     sections: Sections,
+    /// Those of its dictionary.
+    fences: Arc<[u64]>,
     /// The rows that have a word, and the sum of their lengths.
     pub(crate) totals: (u64, u64),
     /// Whether some word is a whole name with parts.
@@ -59,7 +61,9 @@ impl Postings {
     }
 
     pub(crate) fn dictionary(&self) -> Dictionary<'_> {
-        Dictionary::new(&self.sections, self.head.key_count).expect("it was checked or written")
+        Dictionary::new(&self.sections, self.head.key_count)
+            .expect("it was checked or written")
+            .with_fences(&self.fences)
     }
 
     /// The list of a key. That of an unknown key is empty.
@@ -85,11 +89,18 @@ impl Postings {
     }
 
     fn new(head: Head, sections: Sections) -> Self {
-        let postings =
-            Self { head, sections, totals: (0, 0), has_names: false, unions: Vec::new() };
+        let postings = Self {
+            head,
+            sections,
+            fences: Arc::default(),
+            totals: (0, 0),
+            has_names: false,
+            unions: Vec::new(),
+        };
         let (start, mut entries) = (end_key(""), postings.dictionary().entries());
         let has_names = entries.advance_to(start.as_bytes()).is_some()
             && entries.key().starts_with(start.as_bytes());
-        Self { totals: postings.totals_of(0..postings.row_count()), has_names, ..postings }
+        let fences = postings.dictionary().fences().collect();
+        Self { totals: postings.totals_of(0..postings.row_count()), has_names, fences, ..postings }
     }
 }

@@ -39,15 +39,14 @@ impl Default for Probed {
 impl<'a> Reader<'a> {
     #[inline]
     pub(crate) fn new(list: List<'a>) -> Self {
-        let (block, rows, values) = (Block::default(), [END; BLOCK_ROWS], [0; BLOCK_ROWS]);
         Self {
             list,
             number: 0,
             end: 0,
-            block,
+            block: Block::default(),
             at: 0,
-            rows,
-            values,
+            rows: [END; _],
+            values: [0; _],
             has_values: false,
             blocks_read: 0,
         }
@@ -107,17 +106,32 @@ impl<'a> Reader<'a> {
         read_positions(self.list.positions(self.number), values, self.at, positions);
     }
 
+    /// Prefetches the positions of its block.
+    #[inline]
+    pub(crate) fn prefetch_positions(&self) {
+        self.list.prefetch_positions(self.number);
+    }
+
     /// Looks for up to 128 ascending rows, and returns how many it has. The searches take no branch on
-    /// that, so they overlap.
+    /// that, so they overlap. `notice` gets the rows that it has, as soon as their block is read.
     #[inline(never)]
-    pub(crate) fn probe(&mut self, rows: &[u32], found: &mut Probed) -> usize {
+    pub(crate) fn probe(
+        &mut self,
+        rows: &[u32],
+        found: &mut Probed,
+        notice: impl Fn(&Self, &[u32]),
+    ) -> usize {
+        let mut blocks = [0; BLOCK_ROWS];
+        self.prefetch_blocks(rows, &mut blocks);
+        let mut blocks = blocks.iter();
         let (mut place, mut count, mut places) = (0, 0, [0_u8; BLOCK_ROWS]);
         while let Some(&first) = rows.get(place) {
             if first >= self.end {
+                self.number = *blocks.next().expect("no more blocks than rows") as usize;
                 self.unpack(first);
             }
             let mut had = 0_u64;
-            let start = place;
+            let (start, before) = (place, count);
             for (bit, row) in
                 rows[start..].iter().take(64).take_while(|row| **row < self.end).enumerate()
             {
@@ -125,6 +139,9 @@ impl<'a> Reader<'a> {
                 places[bit] = at.to_le_bytes()[0];
                 had |= u64::from(self.rows[at] == *row) << bit;
                 place = start + bit + 1;
+            }
+            if had == 0 {
+                continue;
             }
             if had.count_ones() > SINGLE_VALUES_MAX {
                 self.unpack_values();
@@ -138,8 +155,24 @@ impl<'a> Reader<'a> {
                     if self.has_values { self.values[at] } else { self.block.value(at) };
                 (count, had) = (count + 1, had & (had - 1));
             }
+            notice(self, &found.rows[before..count]);
         }
         count
+    }
+
+    /// Prefetches the further blocks that some ascending rows lie in, and notes their numbers.
+    #[inline]
+    fn prefetch_blocks(&self, rows: &[u32], numbers: &mut [u32; BLOCK_ROWS]) {
+        let (mut number, mut end, mut count) = (self.number, self.end, 0);
+        for row in rows {
+            if *row >= end {
+                number = self.list.block_of(*row, number);
+                end = self.list.last_row(number) + 1;
+                self.list.prefetch_block(number);
+                numbers[count] = u32::try_from(number).expect("no more blocks than rows");
+                count += 1;
+            }
+        }
     }
 
     /// The place of the first row from `row` on, which the block must have. It takes no branch.

@@ -87,6 +87,15 @@ impl Scorer<'_> {
         }
     }
 
+    /// Prefetches what the summands of some rows depend on.
+    #[inline]
+    pub(crate) fn prefetch(&self, rows: &[u32]) {
+        if let Self::Words(_, Lengths::Short(all)) = self {
+            let lengths = rows.iter().filter_map(|row| all.get(*row as usize));
+            lengths.for_each(|length| vicinal_distance::prefetch(length));
+        }
+    }
+
     /// The summands of rows and their values, in loops that the compiler turns into SIMD.
     #[inline]
     pub(crate) fn summands(

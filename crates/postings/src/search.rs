@@ -93,6 +93,18 @@ impl<'a> Search<'a> {
     }
 }
 
+impl TextQuery<'_> {
+    /// Whether all hits are known to share a word. Its list then gives the candidates.
+    pub fn needs_a_word(&self) -> bool {
+        self.needs_all() && self.query.units().any(|unit| matches!(unit, Condition::Word(_)))
+            || self.query.required().any(|phrase| phrase.needs(0))
+    }
+
+    fn needs_all(&self) -> bool {
+        self.words_min >= self.query.units().len().max(2)
+    }
+}
+
 impl Postings {
     /// Ranks rows by BM25.
     ///
@@ -105,7 +117,9 @@ impl Postings {
     pub fn search_text(&self, text: &TextQuery<'_>, search: &Search<'_>) -> Result<Found, Stopped> {
         let TextQuery { query, statistics, bm25, words_min } = *text;
         assert_eq!(query.patterns().len(), self.unions.len(), "a union for each pattern");
-        let needs_all = words_min >= query.units().len().max(2);
+        let lists = query.words().map(|(word, _)| (word, self.list(word)));
+        let lists = Vec::from_iter(lists.inspect(|(_, list)| list.prefetch()));
+        let needs_all = text.needs_all();
         let narrowed =
             self.narrowed(query, if needs_all { None } else { Some(words_min) }, search)?;
         let search = Search { passing: narrowed.as_ref().or(search.passing), ..*search };
@@ -115,11 +129,10 @@ impl Postings {
 
         let mut run = Run::new(self, scorer, search);
         run.terms.reserve(weights.len());
-        for ((text, _), weight) in query.words().zip(weights) {
-            run.add(self.list(text), weight);
+        for ((_, list), weight) in lists.iter().zip(weights) {
+            run.add(*list, weight);
         }
-        let texts: Vec<_> = query.words().map(|(text, _)| text).collect();
-        let place = |text: &str| texts.partition_point(|other| *other < text);
+        let place = |text: &str| lists.partition_point(|(other, _)| *other < text);
         for unit in query.units().filter(|_| needs_all) {
             if let Condition::Word(text) = unit {
                 run.terms[place(text)].is_required = true;
@@ -127,10 +140,14 @@ impl Postings {
         }
         for phrase in query.required() {
             let needed = phrase.keys().enumerate().filter(|(at, _)| phrase.needs(*at));
-            needed.for_each(|(_, text)| run.terms[place(text)].is_required = true);
+            for (_, text) in needed {
+                let term = &mut run.terms[place(text)];
+                term.is_required = true;
+                term.is_in_phrase |= phrase.has_order();
+            }
         }
         let tested = query.required().filter(|phrase| phrase.has_order() || !phrase.needs(0));
-        let list = |text: &str| run.terms[place(text)].reader.list;
+        let list = |text: &str| lists[place(text)].1;
         run.phrases =
             tested.map(|phrase| PhraseTest::new(self, phrase, list, search.cancel)).collect();
         run.finish()

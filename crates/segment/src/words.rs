@@ -153,9 +153,9 @@ impl<'a> Slices<'a> {
             PostingsWay::Survivors => Way::Survivors,
         };
         let mut all = KeysFound::default();
-        let ids_ascend =
-            matches!(self.segment, SegmentView::Sealed(of) if of.file.ascending_ids().is_some());
-        let order = |a: u32, b| if ids_ascend { a.cmp(&b) } else { self.segment.id_order(a, b) };
+        let ids =
+            if let SegmentView::Sealed(of) = self.segment { of.file.ascending_ids() } else { None };
+        let order = |a: u32, b| if ids.is_some() { a.cmp(&b) } else { self.segment.id_order(a, b) };
         for slice in &self.all {
             let (first, (passing, 1..)) = (slice.first_row, part_of(passing, slice)) else {
                 continue;
@@ -183,6 +183,9 @@ impl<'a> Slices<'a> {
                 all.hits.truncate(k);
             }
         }
+        // The caller reads them one by one.
+        let named = all.hits.iter().filter_map(|hit| ids?.get(hit.row as usize));
+        named.map(std::slice::from_ref).for_each(vicinal_distance::prefetch);
         Ok(all)
     }
 

@@ -10,6 +10,7 @@ mod rerank;
 mod shaping;
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use vicinal_filter::RowFilter;
 use vicinal_postings::Bm25;
@@ -19,7 +20,7 @@ use vicinal_segment::{
 use vicinal_storage::Bug;
 use vicinal_text::Query;
 use vicinal_types::limits::{HITS_MAX, MESSAGE_BYTES_MAX};
-use vicinal_types::{Error, IdType, Ids, Nearer, Result, RowId, Schema, TenantKey};
+use vicinal_types::{Error, IdType, Ids, Nearer, Result, RowId, Schema, TenantKey, TextIndex};
 
 use self::checks::check_common;
 use self::examples::name_examples;
@@ -135,7 +136,7 @@ impl Forest {
             sources: Vec::new(),
             explain,
             filters,
-            stages: Vec::new(),
+            stages: Vec::with_capacity(trees.len()),
             trees: Vec::new(),
             paging: None,
             bug: resources.bug,
@@ -345,7 +346,7 @@ impl Forest {
             }
             StageKind::Text { index, text, mut reading, words_min, percent_min, .. } => {
                 let index = schema.text_index(&index)?;
-                let recipe = Recipe::of_text(schema, index)?;
+                let recipe = self.recipe(schema, index)?;
                 reading.needs_all = words_min == usize::MAX || percent_min == 100;
                 let query = recipe
                     .query(|rules| Query::read(rules, &text, reading))
@@ -381,6 +382,16 @@ impl Forest {
             }
             StageKind::Recommend(_) => unreachable!("it has become a search of its column"),
         })
+    }
+
+    /// That of a text index. The texts of a batch mostly share one.
+    fn recipe(&self, schema: &Schema, index: &TextIndex) -> Result<Arc<Recipe>> {
+        if let Some(Checked { action: Action::Text(known, _), .. }) = self.stages.last()
+            && known.id == index.id
+        {
+            return Ok(Arc::clone(known));
+        }
+        Recipe::of_text(schema, index).map(Arc::new)
     }
 
     /// The number of a filter for the rows that pass a known one and another.

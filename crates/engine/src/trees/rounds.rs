@@ -162,9 +162,11 @@ impl Rounds {
         let mut parts = Vec::from_iter(parts.into_iter().map(Vec::into_iter));
         let may_begin_again = self.beginnings < BEGINNINGS_MAX;
         for (at, work) in std::mem::take(&mut self.asked) {
-            let mut all = Reply::default();
-            for (part, replies) in parts.iter_mut().enumerate() {
-                add(&mut all, part, replies.next().ok_or_else(format::unfit)?);
+            let mut replies = parts.iter_mut().map(|of| of.next().ok_or_else(format::unfit));
+            let mut all = replies.next().transpose()?.unwrap_or_default();
+            all.rows.iter_mut().for_each(|row| row.part = 0);
+            for (part, reply) in (1..).zip(replies) {
+                add(&mut all, part, reply?);
             }
             let (state, stage) = (&mut self.states[at], &self.forest.stages[at]);
             state.nanos += if work == Work::Judge { 0 } else { all.nanos };

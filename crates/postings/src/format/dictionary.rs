@@ -12,11 +12,15 @@
 
 use super::Sections;
 use super::bits::{put_varint, take_varint};
-use super::list::List;
+use super::list::{List, prefetch_start};
 use std::cmp::Ordering;
 use std::ops::Range;
+use vicinal_distance::prefetch;
 
 const RUN_KEYS: usize = 16;
+
+/// The runs from one fence to the next. Their prefixes fill four cache lines.
+const FENCE_RUNS: usize = 32;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Dictionary<'a> {
@@ -25,6 +29,8 @@ pub(crate) struct Dictionary<'a> {
     offsets: &'a [[u8; 8]],
     runs: &'a [u8],
     sections: &'a Sections,
+    /// Its [fences](Self::fences), or none.
+    fences: &'a [u64],
 }
 
 /// Reads keys in their order.
@@ -67,7 +73,16 @@ impl<'a> Dictionary<'a> {
         let (mut runs, bytes) = (&sections.dictionary[..], 8 * key_count.div_ceil(RUN_KEYS));
         let prefixes = runs.split_off(..bytes)?.as_chunks().0;
         let offsets = runs.split_off(..bytes)?.as_chunks().0;
-        Some(Self { key_count, prefixes, offsets, runs, sections })
+        Some(Self { key_count, prefixes, offsets, runs, sections, fences: &[] })
+    }
+
+    /// A sample of the prefixes that is small enough to stay in the cache. It is not stored.
+    pub(crate) fn fences(self) -> impl Iterator<Item = u64> {
+        self.prefixes.iter().step_by(FENCE_RUNS).skip(1).map(|prefix| first_bytes(prefix))
+    }
+
+    pub(crate) fn with_fences(self, fences: &'a [u64]) -> Self {
+        Self { fences, ..self }
     }
 
     pub(crate) fn entries(self) -> Entries<'a> {
@@ -78,6 +93,7 @@ impl<'a> Dictionary<'a> {
     pub(crate) fn find(self, key: &[u8]) -> Option<List<'a>> {
         let run = self.run_of(key)?;
         let (mut bytes, [mut list, mut positions]) = self.run(run)?;
+        prefetch_start(bytes);
         // No key is put together. `matched` is what the key before shares with the wanted one.
         let mut matched = 0;
         for _ in 0..RUN_KEYS.min(self.key_count - run * RUN_KEYS) {
@@ -104,11 +120,18 @@ impl<'a> Dictionary<'a> {
     fn run_of(self, key: &[u8]) -> Option<usize> {
         let number = |bytes: [u8; 8]| u64::from_le_bytes(bytes).swap_bytes();
         let wanted = first_bytes(key);
+        let fence = self.fences.partition_point(|of| *of <= wanted);
+        let start = FENCE_RUNS * fence;
+        let end = if fence < self.fences.len() { start + FENCE_RUNS } else { self.prefixes.len() };
+        let near = &self.prefixes[start..end];
+        prefetch(near);
+        prefetch(&self.offsets[start..end]);
         // The runs before `low` begin with no later key, and those from `high` on with a later one.
-        let mut high = self.prefixes.partition_point(|of| number(*of) <= wanted);
+        let mut high = start + near.partition_point(|of| number(*of) <= wanted);
         let mut low = high;
         if number(*self.prefixes[..high].last()?) == wanted {
-            low = self.prefixes[..high].partition_point(|of| number(*of) < wanted);
+            let from = if number(self.prefixes[start]) < wanted { start } else { 0 };
+            low = from + self.prefixes[from..high].partition_point(|of| number(*of) < wanted);
         }
         while low < high {
             let middle = low.midpoint(high);

@@ -11,8 +11,12 @@
 
 use super::block::{BLOCK_ROWS, Block, LAST, Plain, plain};
 use crate::bound::Bound;
+use vicinal_distance::prefetch;
 
 const BOUND_BYTES: usize = 16;
+
+/// About the bytes of a block, and of its positions.
+const PREFETCHED_BYTES: usize = 256;
 
 /// The bytes of a list.
 #[derive(Clone, Copy, Default)]
@@ -104,6 +108,24 @@ impl<'a> List<'a> {
         self.positions.get(self.offset(self.block_count() + block)..).unwrap_or_default()
     }
 
+    /// Prefetches what a search reads first.
+    pub(crate) fn prefetch(&self) {
+        prefetch(self.bounds.get(..1).unwrap_or_default());
+        prefetch(self.last_rows);
+        prefetch(self.offsets);
+        prefetch(self.blocks);
+    }
+
+    #[inline]
+    pub(crate) fn prefetch_block(&self, block: usize) {
+        prefetch_start(self.blocks.get(self.offset(block)..).unwrap_or_default());
+    }
+
+    #[inline]
+    pub(crate) fn prefetch_positions(&self, block: usize) {
+        prefetch_start(self.positions(block));
+    }
+
     /// Some if all blocks can be read, and their rows ascend below `row_count`.
     pub(super) fn check(&self, row_count: u32, rows: &mut [u32; BLOCK_ROWS]) -> Option<()> {
         (0..self.block_count().max(1)).try_for_each(|at| {
@@ -121,4 +143,9 @@ impl<'a> List<'a> {
     fn offset(&self, at: usize) -> usize {
         self.offsets.get(at).map_or(0, |offset| u32::from_le_bytes(*offset) as usize)
     }
+}
+
+#[inline]
+pub(super) fn prefetch_start(bytes: &[u8]) {
+    prefetch(&bytes[..bytes.len().min(PREFETCHED_BYTES)]);
 }

@@ -49,10 +49,10 @@ impl<'a> Best<'a> {
         }
     }
 
-    pub(super) fn into_hits(mut self) -> Vec<Scored> {
+    pub(super) fn take_hits(&mut self) -> Vec<Scored> {
         self.hits.sort_unstable_by(|a, b| order(self.search.tie, a, b));
         self.hits.truncate(self.search.k);
-        self.hits
+        std::mem::take(&mut self.hits)
     }
 }
 

@@ -50,7 +50,7 @@ impl<'a> Run<'a> {
     pub(super) fn new(postings: &Postings, scorer: Scorer<'a>, search: Search<'a>) -> Self {
         let (row_count, best) = (postings.row_count(), Best::new(search));
         assert!(search.passing.is_none_or(|set| set.len() == row_count as usize), "the same rows");
-        let (terms, phrases, candidates, spare, probed, room) = Default::default();
+        let (terms, phrases, candidates, spare) = Default::default();
         let passing_one_in = search.passing.map_or(1, one_in);
         Self {
             search,
@@ -62,17 +62,18 @@ impl<'a> Run<'a> {
             best,
             candidates,
             spare,
-            probed,
-            room,
+            probed: Probed::default(),
+            room: Summands::default(),
         }
     }
 
-    pub(super) fn add(&mut self, list: List<'a>, weight: f32) -> &mut Term<'a> {
-        let only = self.search.passing.filter(|_| self.passing_one_in > 1);
-        self.terms.push_mut(Term { only, ..Term::new(list, self.scorer, weight) })
+    pub(super) fn add(&mut self, list: List<'a>, weight: f32) {
+        let term = self.terms.push_mut(Term::new(list, self.scorer, weight));
+        term.only = self.search.passing.filter(|_| self.passing_one_in > 1);
+        term.bound();
     }
 
-    pub(super) fn finish(mut self) -> Result<Found, Stopped> {
+    pub(super) fn finish(&mut self) -> Result<Found, Stopped> {
         let required = (0..self.terms.len()).filter(|at| self.terms[*at].is_required);
         match required.min_by_key(|at| self.terms[*at].row_count()) {
             _ if self.search.k == 0 => {}
@@ -87,7 +88,7 @@ impl<'a> Run<'a> {
         let blocks_read = self.terms.iter().map(|term| term.reader.blocks_read).sum();
         let all: u64 = self.terms.iter().map(|term| term.reader.list.block_count() as u64).sum();
         Ok(Found {
-            hits: self.best.into_hits(),
+            hits: self.best.take_hits(),
             blocks_read,
             blocks_skipped: all.saturating_sub(blocks_read),
         })
@@ -147,8 +148,8 @@ impl<'a> Run<'a> {
             let (term, needed) = (&mut self.terms[lead], self.best.floor - probes.most());
             let block = term.reader.skip_to(start);
             next = term.reader.list.last_row(block) + 1;
-            if is_shared && needed <= 0.0 {
-                // Its summands would rule out no row, so only rows with all words get theirs.
+            if is_shared && (needed <= 0.0 || term.most_of(block) >= needed) {
+                // A probe costs less than the length of a row, so only rows with all words are scored.
                 term.reader.seek(start);
                 self.candidates.rows.extend(term.reader.rows());
                 self.candidates.sums.resize(self.candidates.rows.len(), 0.0);

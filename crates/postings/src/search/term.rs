@@ -18,6 +18,8 @@ pub(super) struct Term<'a> {
     /// The most that it adds to any row.
     pub(super) most: f64,
     pub(super) is_required: bool,
+    /// Whether its positions will be read.
+    pub(super) is_in_phrase: bool,
     /// Whether it takes something off any row.
     pub(super) can_lower: bool,
     /// Other rows are left out before they are scored. None if most pass.
@@ -25,11 +27,26 @@ pub(super) struct Term<'a> {
 }
 
 impl<'a> Term<'a> {
+    /// One that may add anything, until it is [bounded](Self::bound).
+    #[inline]
     pub(super) fn new(list: List<'a>, scorer: Scorer<'a>, weight: f32) -> Self {
-        let mut reader = Reader::new(list);
-        let bound = bound_of(&mut reader, scorer);
-        let (most, can_lower) = (scorer.most(weight, bound), scorer.most(-weight, bound) > 0.0);
-        Self { reader, scorer, weight, most, is_required: false, can_lower, only: None }
+        Self {
+            reader: Reader::new(list),
+            scorer,
+            weight,
+            most: f64::INFINITY,
+            is_required: false,
+            is_in_phrase: false,
+            can_lower: true,
+            only: None,
+        }
+    }
+
+    /// Finds what it can add. Within `new`, that would cost copies of the reader's kilobyte.
+    pub(super) fn bound(&mut self) {
+        let bound = bound_of(&mut self.reader, self.scorer);
+        self.most = self.scorer.most(self.weight, bound);
+        self.can_lower = self.scorer.most(-self.weight, bound) > 0.0;
     }
 
     pub(super) fn row_count(&self) -> usize {
@@ -89,7 +106,13 @@ impl<'a> Term<'a> {
     ) {
         let (Candidates { rows, sums }, mut kept) = (candidates, 0);
         for first in (0..rows.len()).step_by(BLOCK_ROWS) {
-            let count = self.reader.probe(&rows[first..rows.len().min(first + BLOCK_ROWS)], found);
+            let asked = &rows[first..rows.len().min(first + BLOCK_ROWS)];
+            let count = self.reader.probe(asked, found, |reader, had| {
+                self.scorer.prefetch(had);
+                if self.is_in_phrase {
+                    reader.prefetch_positions();
+                }
+            });
             self.scorer.summands(self.weight, (&found.rows[..count], &found.values[..count]), room);
             for (place, summand) in found.places[..count].iter().zip(&room.all) {
                 let at = first + usize::from(*place);
@@ -107,7 +130,7 @@ impl<'a> Term<'a> {
     }
 
     #[inline]
-    fn most_of(&self, block: usize) -> f64 {
+    pub(super) fn most_of(&self, block: usize) -> f64 {
         self.reader
             .list
             .bound(Some(block))

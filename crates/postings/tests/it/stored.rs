@@ -39,6 +39,15 @@ fn a_merge_gives_the_bytes_of_a_build_of_its_rows() {
 }
 
 #[test]
+fn each_word_of_a_large_dictionary_is_found() {
+    let word = |at: usize| format!("{}{at}", ["a", "international", "z"][at % 3]);
+    let mut builder = TextBuilder::new(Analyser::default());
+    builder.push([(Vec::from_iter((1..9_000).step_by(2).map(word)).join(" ").as_str(), 1)]);
+    let postings = builder.finish(&Cancel::never()).unwrap();
+    (0..9_000).for_each(|at| assert_eq!(postings.word_rows(&word(at)), at % 2, "{at}"));
+}
+
+#[test]
 fn words_with_a_long_common_start_and_lists_at_the_edges_of_blocks_are_found() {
     let word = |count: u64| format!("{}{count:03}", &"international"[..count as usize / 20]);
     let mut builder = TextBuilder::new(Analyser::default());

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use vicinal_postings::{Bm25, SparseVector};
 use vicinal_segment::{MultiQuery, Recipe, RowName};
@@ -42,7 +43,7 @@ pub(in crate::trees) enum Action {
     },
     Sparse(Recipe, SparseVector, Effort),
     Multi(MultiQuery, Effort),
-    Text(Recipe, Box<Text>),
+    Text(Arc<Recipe>, Box<Text>),
     Fuse(FuseMethod),
     Formula(Box<Formula>),
     Diverse(Box<Diverse>),
@@ -128,7 +129,8 @@ impl Checked {
     pub(in crate::trees) fn target(&self) -> &str {
         match &self.action {
             Action::Dense { column, .. } => column,
-            Action::Sparse(recipe, ..) | Action::Text(recipe, _) => &recipe.name,
+            Action::Sparse(recipe, ..) => &recipe.name,
+            Action::Text(recipe, _) => &recipe.name,
             Action::Multi(query, _) => &query.name,
             Action::Fuse(_) => "fuse",
             Action::Formula(_) => "formula",

@@ -204,8 +204,12 @@ impl Job<'_> {
             question.score_min =
                 -last.key / if Bug::BoundTooLow.is(self.part.forest.bug) { 0.9 } else { 1.0 };
         }
+        // Prices take a look at the dictionary for each word.
+        let has_one_way =
+            passing.rows.is_none() && matches!(keys, Keys::Text(text) if text.needs_a_word());
         let search = || match &pruned {
             Some(plan) => slices.search_pruned(&question, passing, plan),
+            None if has_one_way => slices.search(&question, passing, PostingsWay::MaxScore),
             None => slices.search(&question, passing, PostingsWay::cheapest(costs()).0),
         };
         let found = (!self.is_only_planned()).then(search).transpose()?.unwrap_or_default();
