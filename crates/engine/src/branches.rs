@@ -165,10 +165,10 @@ impl Branches {
     }
 
     /// Ends the leases of one clone or undo, or else those that have run out. Returns their folders.
-    pub(crate) fn end_leases(&self, token: Option<&str>) -> Vec<String> {
+    pub(crate) fn end_leases(&self, prefix: Option<&str>) -> Vec<String> {
         let now = self.clock.now();
         let is_over = |folder: &String, (_, end): &mut (Lease, Instant)| {
-            token.map_or(now > *end, |token| folder.split('-').next() == Some(token))
+            prefix.map_or(now > *end, |prefix| folder.split('-').next() == Some(prefix))
         };
         self.leases.lock().extract_if(.., is_over).map(|(folder, _)| folder).collect()
     }

@@ -190,8 +190,7 @@ impl Engine {
             // A difference that cannot be applied may not be listed, but must still be an error.
             self.check_change(&command, request)?;
         } else {
-            self.keep_before(&command, request)?;
-            self.change(command, request)?;
+            self.keep_before(&command, request).and_then(|_| self.change(command, request))?;
         }
         Ok(Applied { created: false, changes, segments_to_reindex })
     }

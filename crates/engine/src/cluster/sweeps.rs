@@ -128,6 +128,10 @@ impl Sweep {
 
     fn end(self, outcome: Result<Swept>) {
         match &outcome {
+            // An erasure or an admin has claimed the store meanwhile.
+            Err(error) if error.kind() == vicinal_types::ErrorKind::Conflict => {
+                return tracing::debug!("a sweep gives way: {error}");
+            }
             Ok(Swept { unnamed: 0, removed: 0 }) => tracing::debug!("the store has no garbage"),
             Ok(Swept { unnamed, removed }) => {
                 tracing::info!(unnamed, removed, "the store is swept")

@@ -56,8 +56,10 @@ impl Forgetting {
         let (bytes, most) = (count(), Some(options.history.bytes).filter(|bytes| *bytes > 0));
         let excess = room.past_excess().max(most.map_or(0, |most| bytes.saturating_sub(most)));
         if bytes.min(excess) > 0 {
-            outcome = outcome.and(make_room(upkeep, excess));
+            let made = make_room(upkeep, excess);
             count();
+            // What cannot go is no room for writes.
+            outcome = outcome.and(made.inspect_err(|_| room.set_past(0)));
         }
         let had_failed = std::mem::replace(&mut self.has_failed, outcome.is_err());
         if let Some(error) = outcome.err().filter(|_| !had_failed) {

@@ -264,3 +264,10 @@ pub(crate) fn moment() -> u64 {
     while SystemClock.unix_micros() == now {}
     now
 }
+
+/// Options under which files and packs go as soon as no segment needs them.
+pub(crate) fn options_without_past(disk: Arc<dyn Disk>) -> EngineOptions {
+    let mut options = options(disk);
+    options.history.keep = Duration::ZERO;
+    options
+}

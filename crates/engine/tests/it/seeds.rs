@@ -44,7 +44,7 @@ fn a_follower_fetches_only_the_files_that_it_lacks() {
     let mut pair = follower_behind();
     let view = pair.follower.shard.view_number();
     pair.pass_seed();
-    assert_eq!(endings(&pair.wire.fetched.lock()), ["tombstones", "rows", "requests"]);
+    assert_eq!(endings(&pair.wire.fetched.lock()), ["tombstones", "rows", "requests", "writes"]);
     assert_eq!(pair.follower.versions(), pair.leader.versions());
     assert_eq!(pair.follower.files(), pair.leader.files());
     assert!(pair.follower.shard.view_number() > view, "a cached answer is not taken for new");

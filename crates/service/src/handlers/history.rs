@@ -119,6 +119,10 @@ impl Service {
         answer.warnings.extend(lacks_ttl.then(|| {
             "the copy has no ttl, so that the rows of that moment do not expire".to_owned()
         }));
+        answer.warnings.extend(
+            at.filter(|_| rows == 0)
+                .map(|_| "the collection had no rows at that moment".to_owned()),
+        );
         call.note_rows(rows);
         Ok(v1::CloneCollectionResponse {
             collection: into,

@@ -152,7 +152,7 @@ impl Shard {
                     | FileKind::ScalarIndexes
                     | FileKind::Postings
                     | FileKind::Requests
-                    | FileKind::Notes => self.lose_index((entry, &view), file.number),
+                    | FileKind::Notes => self.lose_index(entry, &view, file.number),
                 }
             }
         };
@@ -196,7 +196,7 @@ impl Shard {
         format!("{loss}; {WAY_OUT}")
     }
 
-    fn lose_index(&self, (entry, view): (&SegmentEntry, &SealedView), file: u64) -> Result<String> {
+    fn lose_index(&self, entry: &SegmentEntry, view: &SealedView, file: u64) -> Result<String> {
         if let Some(index) = entry.indexes.iter().find(|index| index.file == file) {
             self.indexes.install_index(entry.id, index.column, None)?;
         } else if let Some((column, _)) = entry.postings.iter().find(|(_, of)| *of == file) {

@@ -60,7 +60,7 @@ impl Engine {
                 return self.step_undo(&folder, first, cancel, Box::new(|it| done(json(it))));
             }
             Ask::Renew { folder } => json(self.branches().renew(&folder, |_| true)),
-            Ask::Release { token } => done_with(self.release(&token)),
+            Ask::Release { prefix } => done_with(self.release(&prefix)),
             Ask::Rewrite { of, due } => json(self.unerased(&of, &due)),
             Ask::ErasePast(of) => json(self.erase_past(&of)),
             Ask::EraseLog(of) => return self.erase_log(&of, Box::new(|it| done(json(it)))),
@@ -73,8 +73,8 @@ impl Engine {
         done(answer);
     }
 
-    fn release(&self, token: &str) -> Result<()> {
-        let folders = self.branches().end_leases(Some(token));
+    fn release(&self, prefix: &str) -> Result<()> {
+        let folders = self.branches().end_leases(Some(prefix));
         let removed =
             (!folders.is_empty()).then(|| self.catalogue().remove_stages(folders.clone()));
         removed.unwrap_or(Ok(())).inspect_err(|_| self.catalogue().add_old_stages(folders))

@@ -37,7 +37,7 @@ pub(super) struct Replica {
 /// The leases of one clone or undo, on all nodes. They end with this.
 pub(super) struct Leases<'a> {
     engine: &'a Engine,
-    pub(super) token: String,
+    pub(super) prefix: String,
     /// A command may yet come for their files, so they are left to run out.
     pub(super) are_left: bool,
 }
@@ -45,13 +45,13 @@ pub(super) struct Leases<'a> {
 impl Leases<'_> {
     /// The name of a shard's lease and of its staged folder.
     pub(super) fn folder(&self, slots: SlotRange) -> String {
-        Restored::new(self.token.clone(), &[(slots, LogPosition::default())]).folder(slots)
+        Restored::new(self.prefix.clone(), &[(slots, LogPosition::default())]).folder(slots)
     }
 }
 
 impl Drop for Leases<'_> {
     fn drop(&mut self) {
-        let (engine, ask) = (self.engine, Ask::Release { token: self.token.clone() });
+        let (engine, ask) = (self.engine, Ask::Release { prefix: self.prefix.clone() });
         let cancel = engine.cluster().within(UNREADY_MAX);
         // If this is lost, they end by themselves.
         for node in engine
@@ -68,7 +68,7 @@ impl Drop for Leases<'_> {
 impl Engine {
     pub(super) fn leases(&self) -> Leases<'_> {
         let time = self.command_time(self.catalogue().applied_micros()).order_micros;
-        Leases { engine: self, token: format!("{time:016x}.{}", self.node_id()), are_left: false }
+        Leases { engine: self, prefix: format!("{time:016x}.{}", self.node_id()), are_left: false }
     }
 
     /// Refuses what needs the past, if none is kept.
@@ -218,7 +218,10 @@ impl Engine {
         if self.is_closed() {
             return Err(Error::unavailable("the node is stopping"));
         }
-        if node != self.node_id() && !self.cluster().peers.board.is_alive(node) {
+        // A node that has just started has not heard of the others yet.
+        let (board, election) =
+            (&self.cluster().peers.board, self.cluster().setting(|it| it.election));
+        if !board.is_alive(node) && board.silence(node) > 2 * election {
             return Err(Error::unavailable(format!(
                 "node {node} is away; see `vicinal cluster status`"
             )));

@@ -49,9 +49,9 @@ pub(super) enum Ask {
     Renew {
         folder: String,
     },
-    /// Ends the leases of a token, and removes the staged files that no collection has taken.
+    /// Ends the leases of a prefix, and removes the staged files that no collection has taken.
     Release {
-        token: String,
+        prefix: String,
     },
     /// The segments that still have deleted rows. The leaders write the `due` ones anew.
     Rewrite {

@@ -132,7 +132,7 @@ impl Engine {
             (at.slots, LogPosition { index: of.position.0, term: of.position.1 })
         };
         let mut restored =
-            Restored::new(leases.token.clone(), &Vec::from_iter(staged.iter().map(begins)));
+            Restored::new(leases.prefix.clone(), &Vec::from_iter(staged.iter().map(begins)));
         restored.family = Some(family);
         let database = database.to_owned();
         let command = CatalogueCommand::Restore {

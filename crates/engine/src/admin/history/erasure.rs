@@ -23,6 +23,9 @@ use vicinal_types::{
 /// How often the nodes are asked for their packs. That waits a minute for a replica that is behind.
 const NAMINGS_MAX: usize = 1_200;
 
+/// A replica, and the index up to which its deleted rows go.
+type ErasedShard = (Arc<Shard>, u64);
+
 type Segments = BTreeSet<(GroupId, SegmentId)>;
 
 /// What is to be erased.
@@ -206,8 +209,8 @@ impl Engine {
         Err(failure)
     }
 
-    /// This node's replicas, each with its index. None while one is being copied or opened.
-    fn erased_shards(&self, of: &Erasing) -> Result<Option<Vec<(Arc<Shard>, u64)>>> {
+    /// This node's replicas. None while one is being copied or opened.
+    fn erased_shards(&self, of: &Erasing) -> Result<Option<Vec<ErasedShard>>> {
         let Some(collection) = of.live else { return Ok(Some(Vec::new())) };
         let Ok(replicas) = self.cluster().replicas(Some(collection)) else { return Ok(None) };
         let with_index =

@@ -2,7 +2,9 @@
 
 use super::documents::document;
 use super::tiers::{apply, refused, tiered};
-use crate::fixture::{NAME, contents, flush, insert, nearest, options, range, sharded};
+use crate::fixture::{
+    NAME, contents, flush, insert, nearest, options_without_past, range, sharded,
+};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
@@ -33,7 +35,12 @@ impl Site {
         let (objects, zero) = (Some(Arc::new(self.store.clone()) as _), Duration::ZERO);
         let tiering = TierOptions { objects, pack_after: zero, keep: zero, ..Default::default() };
         let (clock, compaction) = (Arc::clone(&self.clock) as _, Compaction::Automatic);
-        EngineOptions { clock, compaction, tiering, ..options(Arc::new(self.disk.clone())) }
+        EngineOptions {
+            clock,
+            compaction,
+            tiering,
+            ..options_without_past(Arc::new(self.disk.clone()))
+        }
     }
 
     fn start(&self) -> Engine {

@@ -44,7 +44,7 @@ impl<'a> Expected<'a> {
             done: &steps[..done],
             driver,
             worlds,
-            moments: driver.moments.lock().clone(),
+            moments: super::script::MOMENTS.with_borrow(Clone::clone),
             has_failed: false,
         }
     }

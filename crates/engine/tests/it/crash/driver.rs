@@ -21,8 +21,6 @@ pub(crate) struct Driver {
     pub(crate) scheduler: Option<Arc<Scheduler>>,
     /// The store of far collections. It needs a scheduler.
     pub(crate) store: Option<Arc<Store>>,
-    /// The time after each step of the last script.
-    pub(crate) moments: parking_lot::Mutex<Vec<u64>>,
 }
 
 impl Default for Driver {
@@ -35,7 +33,7 @@ impl Default for Driver {
         let mut spec = spec(Metric::L2);
         spec.segments.max_rows = 40;
         spec.segments.max_interval_s = 1_000_000;
-        Self { options, spec, scheduler: None, store: None, moments: Default::default() }
+        Self { options, spec, scheduler: None, store: None }
     }
 }
 

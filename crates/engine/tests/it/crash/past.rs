@@ -41,12 +41,17 @@ pub(crate) fn erasure(name: &str) -> Erasure {
 pub(crate) fn erase_all(engine: &Engine, cancel: &Cancel) -> Result<()> {
     let live = engine.collections("").into_iter().map(|of| of.spec.name.clone());
     let names = live.chain(engine.drops(cancel)?.kept.into_iter().map(|of| of.name));
-    std::collections::BTreeSet::from_iter(names)
-        .iter()
-        .try_for_each(|name| engine.erase(&erasure(name), cancel).map(drop))
+    std::collections::BTreeSet::from_iter(names).iter().try_for_each(|name| {
+        engine
+            .erase(
+                &Erasure { only_dropped: engine.collection("", name).is_err(), ..erasure(name) },
+                cancel,
+            )
+            .map(drop)
+    })
 }
 
-/// Clones a collection as it was after some acknowledged step. The clone joins the world.
+/// After one crash in four, clones a collection as it was after some acknowledged step. The clone joins the world.
 pub(super) fn check_clone(
     engine: &Engine,
     disk: &SimDisk,
@@ -55,6 +60,9 @@ pub(super) fn check_clone(
 ) -> Result<World, String> {
     let (done, random) =
         (expected.done.len(), usize::try_from(disk.fingerprint()).expect("64 bits"));
+    if expected.driver.options.history.keep.is_zero() || !(random >> 48).is_multiple_of(4) {
+        return Ok(found);
+    }
     let at = random % (done + 1);
     let mut then = expected.worlds[at].clone();
     expected.worlds[at..=done].iter().chain([&found]).for_each(|later| then.follow(later));

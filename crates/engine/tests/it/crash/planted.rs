@@ -13,7 +13,7 @@ use vicinal_storage::{Bug, Failure, SimDisk};
 const PASSES: u64 = 11;
 
 /// A sync that is tried again shows soon after so many calls of its script.
-const CALLS_BEFORE_RETRIED_SYNC: usize = 285;
+const CALLS_BEFORE_RETRIED_SYNC: usize = 378;
 
 fn planted(bug: Bug, seed: u64) -> SimDisk {
     let disk = SimDisk::new(seed);
@@ -40,11 +40,11 @@ fn script_of(bug: Bug) -> Script {
 /// The call near which a bug shows, if it shows at few. The search begins there.
 fn call_of(bug: Bug) -> Option<u64> {
     let calls = [
-        (Bug::MergeDropsTombstones, 220),
-        (Bug::FileNameNotSynced, 276),
-        (Bug::TornTailAccepted, 286),
-        (Bug::RemoveBeforeManifest, 287),
-        (Bug::MovesNotSynced, 1_641),
+        (Bug::MergeDropsTombstones, 293),
+        (Bug::FileNameNotSynced, 219),
+        (Bug::TornTailAccepted, 287),
+        (Bug::RemoveBeforeManifest, 305),
+        (Bug::MovesNotSynced, 1_756),
     ];
     calls.into_iter().find_map(|(of, call)| (of == bug).then_some(call))
 }

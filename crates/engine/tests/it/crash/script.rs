@@ -18,6 +18,11 @@ use vicinal_types::{IndexKind, Result, Tier};
 /// Disk calls that a script makes at least.
 pub(crate) const CALLS_MIN: u64 = 300;
 
+thread_local! {
+    /// The time after each step of the script that this thread has played last.
+    pub(super) static MOMENTS: std::cell::RefCell<Vec<u64>> = Default::default();
+}
+
 /// A named list of steps.
 pub(crate) struct Script {
     pub(crate) name: &'static str,
@@ -78,7 +83,7 @@ impl Script {
         let (engine, snapshots) = (None, Snapshots::default());
         let mut played = Played { engine, snapshots, done: 0, failed: None, said: Vec::new() };
         self.driver.store.iter().for_each(|store| store.replace(SimObjects::new(1)));
-        self.driver.moments.lock().clear();
+        MOMENTS.take();
         // After a failure at start the disk is good again.
         for _ in 0..2 {
             match self.driver.open(disk) {
@@ -106,7 +111,7 @@ impl Script {
                 played.failed = Some(error.to_string());
                 return played;
             }
-            self.driver.moments.lock().push(self.driver.moment());
+            MOMENTS.with_borrow_mut(|all| all.push(self.driver.moment()));
             played.done += 1;
             counter.fetch_add(1, Ordering::SeqCst);
         }
@@ -259,6 +264,8 @@ impl Script {
             Stop::Power(Survivors::Everything),
             Stop::Power(Survivors::Bytes),
             Stop::Power(Survivors::Names),
+            Stop::MidWrite,
+            Stop::MidWrite,
             Stop::MidWrite,
             Stop::MidWrite,
         ];

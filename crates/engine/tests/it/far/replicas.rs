@@ -16,6 +16,7 @@ fn start() -> (Cluster, SimObjects) {
     let objects = store.clone();
     let cluster = Cluster::with(3, move |options| {
         options.tiering.objects = Some(Arc::new(objects.clone()));
+        options.history.keep = Duration::ZERO;
         (options.tiering.sweep, options.tiering.keep) =
             (Duration::from_millis(500), Duration::ZERO);
     });

@@ -253,10 +253,18 @@ impl Replica {
 
     /// The names that its manifest has, sorted.
     pub(super) fn named_files(&self) -> Vec<String> {
-        let files = self.shard.files().pin().expect("all files open").files;
-        let mut names: Vec<_> = files.into_iter().map(|(name, _)| name).collect();
-        names.sort();
-        names
+        // A branch has the past too, and a pin the outcomes of requests.
+        let _branch = self.shard.files().branch("branch".into()).expect("all files are there");
+        let pinned = self
+            .shard
+            .files()
+            .pin()
+            .expect("all files open")
+            .files
+            .into_iter()
+            .map(|(name, _)| name);
+        let linked = self.disk.list("branch".as_ref()).expect("a folder");
+        std::collections::BTreeSet::from_iter(pinned.chain(linked)).into_iter().collect()
     }
 
     fn work(&self) -> bool {

@@ -4,7 +4,7 @@ mod crash;
 
 use crate::blocking::Blocking as _;
 use crate::fixture::{
-    NAME, contents, delete, flush, insert, nearest, options, range, rows, spec, upsert,
+    NAME, contents, delete, flush, insert, nearest, options_without_past, range, rows, spec, upsert,
 };
 use arrow_array::StringArray;
 use proptest::prelude::*;
@@ -21,7 +21,7 @@ use vicinal_types::{
 
 fn open(disk: &SimDisk, compaction: Compaction) -> Result<Engine> {
     let disk = Arc::new(disk.clone());
-    let engine = Engine::open(EngineOptions { compaction, ..options(disk) })?;
+    let engine = Engine::open(EngineOptions { compaction, ..options_without_past(disk) })?;
     if engine.collection("", NAME).is_err() {
         let mut spec = spec(Metric::L2);
         spec.segments.max_rows = 64;
@@ -233,7 +233,7 @@ fn rows_deleted_by_the_default_of_a_dropped_column_stay_deleted() {
     for is_late in [false, true] {
         let (disk, clock) = (SimDisk::new(6), Arc::new(TestClock::default()));
         let open = || {
-            let options = options(Arc::new(disk.clone()));
+            let options = options_without_past(Arc::new(disk.clone()));
             let compaction = Compaction::Automatic;
             Engine::open(EngineOptions { compaction, clock: clock.clone(), ..options })
         };
@@ -335,7 +335,7 @@ fn the_merged_segment_has_its_index_when_searches_see_it() {
     let disk = SimDisk::new(5);
     let engine = Engine::open(EngineOptions {
         compaction: Compaction::OnRequest,
-        ..options(Arc::new(disk.clone()))
+        ..options_without_past(Arc::new(disk.clone()))
     })
     .expect("an empty disk");
     let mut spec = spec(Metric::L2);
@@ -405,7 +405,7 @@ fn a_merge_of_rows_that_are_deleted_meanwhile_begins_again_without_them() {
     let disk = SimDisk::new(8);
     let engine = Engine::open(EngineOptions {
         compaction: Compaction::OnRequest,
-        ..options(Arc::new(disk.clone()))
+        ..options_without_past(Arc::new(disk.clone()))
     })
     .expect("an empty disk");
     let mut spec = spec(Metric::L2);

@@ -2,7 +2,7 @@
 
 use crate::blocking::Blocking as _;
 use crate::crash::driver::Driver;
-use crate::fixture::{NAME, engine, options, range, rows};
+use crate::fixture::{NAME, engine, options_without_past, range, rows};
 use std::sync::{Arc, mpsc};
 use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
 use vicinal_engine::{Engine, JobKind, SegmentState, Write};
@@ -11,7 +11,7 @@ use vicinal_types::ErrorKind;
 
 /// An engine with one collection. Its calls wait by stepping only the log and apply.
 pub(super) fn open(disk: &SimDisk) -> Engine {
-    let engine = Engine::open_by_hand(options(Arc::new(disk.clone())), |engine| {
+    let engine = Engine::open_by_hand(options_without_past(Arc::new(disk.clone())), |engine| {
         assert!(engine.step(Log) | engine.step(Apply), "a call waits for another thread");
     });
     let engine = engine.expect("an empty disk");

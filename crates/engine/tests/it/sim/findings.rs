@@ -26,6 +26,8 @@ fn a_restore_does_not_share_its_folder_with_an_earlier_one_when_the_clock_repeat
     }
     let mut script = Script::new("two restores at one time", steps);
     script.driver.options.clock = Arc::new(TestClock::default());
+    // A clock that stands has no moments.
+    script.driver.options.history.keep = Duration::ZERO;
     let mut images = record(&script, &SimDisk::new(1));
     images.retain(|image| image.disk.tag == 2 * script.steps.len() as u64 - 1);
     let tally = crash_everywhere(&script, &images, 0).expect("the second restore is atomic");

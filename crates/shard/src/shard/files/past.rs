@@ -1,7 +1,7 @@
 //! Writes the past, tells of it, and lets it go.
 //!
 //! A flush or a merge names its part of the past in the manifest edit that it makes anyway. A file is
-//! removed only after a manifest has moved the horizon beyond it.
+//! removed only after a manifest has moved the horizon beyond it, unless the disk is full.
 
 use super::Files;
 use super::manifest::{Body, Cause, FileKind, NotesEntry, Past, PastSegment};
@@ -111,7 +111,21 @@ impl Files {
     /// # Errors
     /// If the manifest cannot be written.
     pub fn shrink_past(&self, bytes: u64) -> Result<()> {
-        self.edit_past(|past, now| past.shrink(past.bytes().saturating_sub(bytes.max(1)), now))
+        let shrink =
+            |past: &mut Past, now| past.shrink(past.bytes().saturating_sub(bytes.max(1)), now);
+        match self.edit_past(shrink) {
+            Err(error) if error.kind() == ErrorKind::Exhausted => self.check_manifest()?,
+            outcome => return outcome,
+        }
+        // There is no room even for a manifest. A start moves the horizon beyond files that are missing.
+        let (now, mut manifest) = (self.base.clock.unix_micros(), self.manifest.lock());
+        let former =
+            manifest.body.past_files().into_iter().map(|(name, _)| self.dir.join(name)).collect();
+        manifest.body.past.iter_mut().for_each(|past| shrink(past, now));
+        *self.past_figures.lock() = PastFigures::of(&manifest.body, now);
+        drop(manifest);
+        self.remove_unless_named(former);
+        self.disk.sync_dir(&self.dir).map_err(|error| crate::transfers::unusable(&self.dir, error))
     }
 
     /// Moves the horizon beyond every file of the past that is damaged.

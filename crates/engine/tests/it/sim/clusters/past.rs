@@ -12,8 +12,15 @@ use vicinal_types::{Cancel, Clock, ErrorKind};
 const CLONE: &str = "then";
 
 impl Run {
+    /// A node that was removed may still serve for a while.
+    fn any_member(&self) -> (vicinal_types::NodeId, vicinal_engine::Engine) {
+        let members = self.0.lock().members();
+        let node = self.0.lock().draw.pick(&members);
+        (node, self.engine(node.0))
+    }
+
     pub(super) fn clone_a_moment(&self) {
-        let (node, engine) = self.0.lock().any_serving().expect("the cluster is whole");
+        let (node, engine) = self.any_member();
         let (original, cancel) =
             (engine.collection("", NAME).expect("it is there"), &Cancel::never());
         let earliest = original.history(cancel).expect("the cluster is whole").earliest_micros;
@@ -60,8 +67,8 @@ impl Run {
     pub(super) fn erase(&self) {
         let mut world = self.0.lock();
         let is_due = world.store.is_some() || world.draw.one_in(4);
-        let (_, engine) = world.any_serving().expect("the cluster is whole");
         drop(world);
+        let (_, engine) = self.any_member();
         // A merge that met one of the last faults rests for a while.
         for attempt in (0..).take_while(|_| is_due) {
             let Err(error) = erase_all(&engine, &Cancel::never()) else { return };
