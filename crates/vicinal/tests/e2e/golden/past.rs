@@ -4,9 +4,9 @@ use super::{check_released, kill_and_keep};
 use crate::process::{Server, Setup, write_file};
 use std::path::Path;
 
-/// The directory is to keep its past for a hundred years.
+/// The directory is to keep its past for ten years, which is the most.
 fn setup(directory: &Path) -> Setup {
-    Setup::new(directory).with("HISTORY__KEEP_S", "3155760000")
+    Setup::new(directory).with("HISTORY__KEEP_S", "315360000")
 }
 
 fn answers(server: &Server) -> String {
@@ -22,8 +22,14 @@ fn take_all_back(server: &Server) {
     assert_eq!(counts(), ["2", "7"]);
     let writes: serde_json::Value =
         serde_json::from_str(answers(server).lines().next().expect("a line")).expect("JSON");
-    for at in writes.as_array().expect("writes").iter().map(|write| &write["positions"][0]) {
-        server.run(&["undo", "-c", "docs", "--write", &format!("{}:{}", at["shard"], at["index"])]);
+    for listed in writes.as_array().expect("writes") {
+        server.run(&[
+            "undo",
+            "-c",
+            "docs",
+            "--write",
+            listed["write"].as_str().expect("a position"),
+        ]);
     }
     assert_eq!(counts(), ["9", "7"]);
 }
