@@ -174,6 +174,8 @@ async fn the_doctor_finds_deleted_rows_and_a_wrong_limit_by_itself_and_in_the_di
     change(&mut config);
     assert!(vicinal_server::examine_stopped(&config).is_err(), "the server runs");
     server.running.shutdown().await;
+    // A look that had begun holds the directory until it ends. A real process would be gone.
+    eventually("the directory", async || vicinal_server::examine_stopped(&config).is_ok()).await;
     let findings = vicinal_server::examine_stopped(&config).expect("findings");
     assert_eq!(Vec::from_iter(findings.iter().map(|of| of.rule)), ["memory_limit", "deleted_rows"]);
 }

@@ -52,7 +52,7 @@ impl Desk {
         let tier = if tiering.objects.is_some() { Tier::Far } else { Tier::Near };
         let directory = tempfile::tempdir().expect("a directory");
         let store = directory.path().join("store").display().to_string();
-        let options = EngineOptions {
+        let mut options = EngineOptions {
             search_threads: 1,
             build_threads: 1,
             flush_workers: 1,
@@ -62,6 +62,8 @@ impl Desk {
             disk_reserve_bytes: 0,
             ..EngineOptions::new(Arc::new(SimDisk::new(1)), "data".into(), Arc::new(SystemClock))
         };
+        // A drop would keep its packs, with or without a pin.
+        options.history.keep = std::time::Duration::ZERO;
         let engine = Engine::open(options).expect("an empty disk");
         let kind = VectorType::new(2, ElementType::F32, Metric::L2).expect("a type");
         let schema = Schema::new(IdType::Int64, vec![Column::vector(ColumnId(1), "v", kind)]);
