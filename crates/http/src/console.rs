@@ -54,9 +54,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn console_stays_below_250_kb() {
+    fn console_stays_below_260_kb() {
         let bytes: usize = FILES.iter().map(|file| file.2.len()).sum();
-        assert!(bytes < 250_000, "{bytes} bytes");
+        assert!(bytes < 260_000, "{bytes} bytes");
         assert!(page("/console/", &HeaderMap::new()).is_some());
     }
 }

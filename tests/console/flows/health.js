@@ -46,9 +46,9 @@ export const flows = {
     await visit.click("Health");
     await visit.sees("What the doctor finds");
     await visit.pictures("health-findings");
-    await visit.click("History");
+    await visit.click("Trends");
     await visit.sees("Search.Search", "td");
-    await visit.audit("health-history");
+    await visit.audit("health-trends");
     await visit.click("1 day");
     await visit.sees(/^\d\d-\d\d \d\d:\d\d$/, ".plot");
     await visit.click("Slow requests");

@@ -8,10 +8,10 @@ import { html } from "../lib/view.js";
 import { Card, Choice, Head, Problem, shown, table } from "../parts/basics.js";
 import { findings } from "../parts/findings.js";
 import { FlameGraph } from "./flame-graph.js";
-import { History } from "./history.js";
+import { Trends } from "./trends.js";
 import { SlowRequests } from "./slow.js";
 
-const TABS = new Map(Object.entries({ Findings, History, "Slow requests": SlowRequests, Jobs, "Flame graph": FlameGraph }));
+const TABS = new Map(Object.entries({ Findings, Trends, "Slow requests": SlowRequests, Jobs, "Flame graph": FlameGraph }));
 
 /** @param {Page} props */
 export function Health({ query }) {

@@ -70,7 +70,7 @@ function Tiles() {
           <small>${name}</small><strong>${read(measure, format)}</strong><small>${note}</small>${sparkline(steps.total.map(measure))}
         </div>`)}
       </section>
-      <small class="note">Figures of the last minute, and lines of the last five. <a href=${link("health", { tab: "History" })}>See the day</a></small>`;
+      <small class="note">Figures of the last minute, and lines of the last five. <a href=${link("health", { tab: "Trends" })}>See the day</a></small>`;
   });
 }
 

@@ -147,7 +147,8 @@ impl Rig {
 
     fn files(&self) -> Vec<PathBuf> {
         let is_index = |path: &PathBuf| path.extension().is_some_and(|of| of == "postings");
-        self.disk.paths().into_iter().filter(is_index).collect()
+        let in_use = self.disk.paths().into_iter().filter(|path| !path.starts_with("data/dropped"));
+        in_use.filter(is_index).collect()
     }
 
     /// Exact answers are those of the oracle, and the same to the bit in all collections.

@@ -21,6 +21,10 @@ const MERGE_PAUSE: Millis = 5_300;
 /// A segment with its rows, its deleted rows and its digest.
 type Layout = Vec<(SegmentId, u64, u64, Option<u64>)>;
 
+/// A seed asks for one file after the other, nine a second at the slowest pace. A shard's hundred
+/// flushes and merges leave three files of the past each.
+const PAST_COPY_MAX: Millis = 100 * 3 * 1_000 / 9;
+
 impl Run {
     pub(super) fn end(&self) {
         self.settle();
@@ -52,7 +56,7 @@ impl Run {
         world.tick();
         drop(world);
         self.wait_for_requests();
-        self.wait("the cluster is whole", World::is_whole);
+        self.wait_within(HEALING_MAX + PAST_COPY_MAX, "the cluster is whole", World::is_whole);
         let mut world = self.0.lock();
         world.check_voters();
         world.settled_shards = world.spec.shards as usize;

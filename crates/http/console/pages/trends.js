@@ -37,7 +37,7 @@ const PLOTS = [
 ];
 
 /** @param {{ nodeId: string, query: Query }} props */
-export function History({ nodeId, query }) {
+export function Trends({ nodeId, query }) {
   const span = query.span && SPANS.has(query.span) ? query.span : "10 min";
   const [spanS, stepS] = SPANS.get(span) ?? [];
   const loaded = useLoad(
