@@ -169,17 +169,19 @@ part_clone() {
     stop
 }
 
+# undo ROWS COMMAND…
 undo() {
-    timed undo -c docs --write "$(run "$@" -c docs --filter "id < $rows" --json | field session)"
+    timed undo -c docs --write "$(run "${@:2}" -c docs --filter "id < $1" --json | field session)"
     [[ $(run count -c docs --filter "id < $rows and n is null" | tr -d ,) == "$rows" ]] || fail "rows are missing: $answer"
-    row "undo of \`$1\` of all rows, beside 1,000 new rows/s" "$((rows * 1000 / ms)) rows/s"
+    row "undo of \`$2\` of $1 rows, beside 1,000 new rows/s" "$(($1 * 1000 / ms)) rows/s"
 }
 part_undo() {
     loaded
     "$new" import -c docs --first-id "$rows" --rate 1000 --batch-rows 100 "$base" &>/dev/null &
     writer=$!
-    undo delete
-    undo update --set n=1
+    undo "$rows" delete
+    # One update takes no more.
+    undo $((rows < 65536 ? rows : 65536)) update --set n=1
     kill "$writer"; writer=''
     crash; rm -rf "$scratch"/{new,old}
 }
