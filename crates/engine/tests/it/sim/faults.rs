@@ -33,7 +33,11 @@ impl Run<'_> {
                 self.scheduler.crash_during(thread, ahead % 16);
             }
             5..7 => self.disk.fail_sync(1 + ahead / 4),
-            7 => self.disk.fail_write(1 + ahead / 4),
+            7 => {
+                // Its error is "no space left", to which the past gives way.
+                self.has_full_disk = true;
+                self.disk.fail_write(1 + ahead / 4);
+            }
             8 => self.disk.fail_call(1 + ahead),
             _ => {
                 self.disk.set_capacity(Some(self.disk.used_bytes() + 256 * ahead));
