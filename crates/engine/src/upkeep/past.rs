@@ -56,8 +56,11 @@ impl Forgetting {
         let (bytes, most) = (count(), Some(options.history.bytes).filter(|bytes| *bytes > 0));
         let excess = room.past_excess().max(most.map_or(0, |most| bytes.saturating_sub(most)));
         if bytes.min(excess) > 0 {
-            let made = make_room(upkeep, excess);
-            count();
+            let (free, made) = (room.free_bytes(), make_room(upkeep, excess));
+            // Under `storage.limit_bytes` the free bytes may show the removals only in the next round.
+            let removed = bytes.saturating_sub(count());
+            let unseen = free.zip(room.free_bytes()).map(|(then, now)| then.saturating_sub(now));
+            room.add_past(unseen.unwrap_or(0).min(removed));
             // What cannot go is no room for writes.
             outcome = outcome.and(made.inspect_err(|_| room.set_past(0)));
         }
