@@ -179,9 +179,9 @@ part_undo() {
     loaded
     "$new" import -c docs --first-id "$rows" --rate 1000 --batch-rows 100 "$base" &>/dev/null &
     writer=$!
-    undo "$rows" delete
     # One update takes no more.
     undo $((rows < 65536 ? rows : 65536)) update --set n=1
+    undo "$rows" delete
     kill "$writer"; writer=''
     crash; rm -rf "$scratch"/{new,old}
 }

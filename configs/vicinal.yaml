@@ -445,6 +445,22 @@ snapshots:
   # Bytes in a second that each snapshot, restore or verification moves at most.
   # 0: as many as it can. At least 65,536 else.
   bytes_per_second: 0
+  # This node takes a backup so often: a snapshot of all databases, which it reads back.
+  # One node of a cluster is enough. 0: never.
+  every_s: 0
+  # The backups that stay. The others of this cluster are deleted after each new one.
+  keep:
+    # The newest so many. At least 1.
+    last: 24
+    # The newest of each of the last so many days that have one, in UTC.
+    days: 7
+    # The same for weeks, which begin on Monday.
+    weeks: 4
+  # How often a backup is read whole, and not only its new files. 0: only the first.
+  verify_s: 604800
+  # Whether backups, and an admin's snapshots of all databases in `store`, hold users, keys
+  # and roles. Whoever can read their hashes in the store can then sign in as any of them.
+  access: false
 
 # The models that vector columns may name in `embed`, by name. Each is behind an endpoint that speaks
 # OpenAI's protocol for embeddings. `docs/models.md` has all their settings.

@@ -11,6 +11,7 @@ use std::path::Path;
 /// The messages of the private module `unfrozen`: those that can hold sparse vectors, trees or keys.
 const UNFROZEN: &str = "Vectors ColumnValues RowBatch InsertRequest UpsertRequest UpdateRequest \
     DeleteRequest GetRequest GetResponse ScrollResponse ExportResponse Query Nearest Recommend \
+    ChangesResponse RowChange DeletedRows \
     Rerank AggregateRequest Examples SearchRequest SearchBatchRequest ExplainRequest Hits SearchResponse SearchBatchResponse";
 
 /// The fields that are shared instead of copied.

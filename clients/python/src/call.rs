@@ -9,7 +9,7 @@ use pyo3::prelude::*;
 use std::pin::Pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::task::AbortHandle;
-use vicinal_client::MethodError;
+use vicinal_client::Failed;
 
 /// A result that still needs the GIL to become a Python object.
 type Outcome = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
@@ -55,9 +55,7 @@ impl Call {
 }
 
 impl Call {
-    pub(crate) fn new<T>(
-        work: impl Future<Output = Result<T, MethodError>> + Send + 'static,
-    ) -> Self
+    pub(crate) fn new<T>(work: impl Future<Output = Result<T, Failed>> + Send + 'static) -> Self
     where
         T: for<'py> IntoPyObject<'py> + Send + 'static,
     {

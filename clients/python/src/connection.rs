@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tonic::codegen::http::uri::PathAndQuery;
-use vicinal_client::{Aim, Answers, Client, ClientBuilder, MethodError, Retry, proto};
+use vicinal_client::{Aim, Answers, Client, ClientBuilder, Retry, proto};
 
 /// The methods of the API, by names like `Rows/Count`.
 static ROUTES: LazyLock<HashMap<String, Route>> = LazyLock::new(|| {
@@ -129,7 +129,7 @@ pub(crate) fn connect(
     Ok(Call::new(async move {
         match builder.connect(&settings.address).await {
             Ok(client) => Ok(Connection(ProcessBound::new(client))),
-            Err(error) => Err(MethodError { error, retry_after: None }),
+            Err(error) => Err(error.into()),
         }
     }))
 }
@@ -194,7 +194,7 @@ impl Connection {
         if !route.is_stream {
             let client = client.clone();
             return Ok(Call::new(async move {
-                let answer = method.send(request).await?;
+                let answer = method.send_detailed(request).await?;
                 routing::learn(&client, &answer);
                 Ok(Answer(shape, answer))
             }));

@@ -41,3 +41,26 @@ def test_the_past_lasts_until_it_is_erased(db: vicinal.Database, line: vicinal.C
     assert "default/then" in line.erase(dropped=True)["clones"]
     with pytest.raises(vicinal.NotFound):
         db.undrop("line")
+
+
+def test_the_feed_goes_on_from_an_export(db: vicinal.Database, line: vicinal.Collection) -> None:
+    cursors: list[str] = []
+    assert list(line.export("false", on_cursor=cursors.append)) == []
+    line.upsert({"id": [1, 2], "vector": [[0, 1], [0, 2]], "tens": [0, 7]})
+    (page,) = line.changes(cursors[0], filter="tens < 3", columns="tens")
+    seen = {change.is_deleted: change.rows.to_list() for change in page.changes}
+    assert seen == {False: [{"id": 1, "tens": 0}], True: [{"id": 2}]}
+    assert next(line.changes(since="1h")).spec
+
+    async def follow() -> None:
+        async with vicinal.connect_async(db.address) as other:
+            pages = other["line"].changes(page.cursor, follow=True)
+            assert (await anext(pages)).changes == []
+            later, _ = await asyncio.gather(anext(pages), other["line"].delete(5))
+            assert later.changes[0].rows.to_list() == [{"id": 5}]
+
+    asyncio.run(follow())
+    line.erase()
+    with pytest.raises(vicinal.OutOfReach) as refusal:
+        next(line.changes(cursors[0]))
+    assert refusal.value.earliest_us >= page.changes[0].time_us

@@ -63,6 +63,16 @@ def test_tenants_are_listed_copied_and_dropped(
         db.create("twice", ROWS | {"org": ["a"] * 5}, shard_key="org")
 
 
+def test_a_tenant_comes_back(db: vicinal.Database, docs: vicinal.Collection) -> None:
+    snapshot = db.create_snapshot()["id"]
+    docs.drop_tenant("b")
+    assert db.restore_tenant("latest", docs.name, "b")["rows"] == 3
+    assert list(docs.get([1, 3], key="b")["n"]) == [12, 14]
+    with pytest.raises(vicinal.InvalidArgument, match="has no users"):
+        db.restore_snapshot(snapshot, everything=True, access=True)
+    db.delete_snapshot(snapshot)
+
+
 def test_a_write_tells_its_copies_and_stays_a_tuple_of_three(db: vicinal.Database) -> None:
     vector = vicinal.Vector(1, "l2")
     points = db.create("points", vector=vector, replication="sync", sync_wait_ms=50)

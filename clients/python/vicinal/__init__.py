@@ -9,6 +9,7 @@ print(words.search([0.9, 0.1], k=1, columns=["word"]))
 """
 
 from . import onnx, query
+from ._api.feed import Change, ChangePage
 from ._asynchronous import AsyncCollection, AsyncDatabase, connect_async
 from ._blocking import Collection, Database, connect
 from ._data.declaration import Column, MultiVector, ServerModel, SparseVector, TextIndex, Vector
@@ -29,6 +30,7 @@ from .errors import (
     Internal,
     InvalidArgument,
     NotFound,
+    OutOfReach,
     PermissionDenied,
     ResourceExhausted,
     Unauthenticated,
@@ -54,6 +56,8 @@ __all__ = [
     "AsyncCollection",
     "AsyncDatabase",
     "Cancelled",
+    "Change",
+    "ChangePage",
     "Chunk",
     "Collection",
     "Column",
@@ -75,6 +79,7 @@ __all__ = [
     "LocalDatabase",
     "MultiVector",
     "NotFound",
+    "OutOfReach",
     "Pages",
     "PermissionDenied",
     "Picture",

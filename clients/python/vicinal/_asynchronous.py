@@ -8,6 +8,7 @@ from ._api import (
     backups,
     catalogue,
     creating,
+    feed,
     folders,
     models,
     monitoring,
@@ -41,6 +42,7 @@ class AsyncCollection(CollectionHandle):
     flush = catalogue.flush
     warm = store.warm
 
+    changes = feed.changes
     undo = past.undo
     clone = past.clone
     erase = past.erase
@@ -160,6 +162,7 @@ class AsyncDatabase(DatabaseHandle):
     create_snapshot = backups.create_snapshot
     snapshots = backups.snapshots
     restore_snapshot = backups.restore_snapshot
+    restore_tenant = backups.restore_tenant
     verify_snapshot = backups.verify_snapshot
     delete_snapshot = backups.delete_snapshot
 

@@ -10,6 +10,7 @@ from ._api import (
     backups,
     catalogue,
     creating,
+    feed,
     folders,
     models,
     monitoring,
@@ -89,6 +90,7 @@ class Collection(CollectionHandle):
     flush = _blocking(catalogue.flush)
     warm = _blocking(store.warm)
 
+    changes = _iterating(feed.changes)
     undo = _blocking(past.undo)
     clone = _blocking(past.clone)
     erase = _blocking(past.erase)
@@ -230,6 +232,7 @@ class Database(DatabaseHandle):
     create_snapshot = _blocking(backups.create_snapshot)
     snapshots = _blocking(backups.snapshots)
     restore_snapshot = _blocking(backups.restore_snapshot)
+    restore_tenant = _blocking(backups.restore_tenant)
     verify_snapshot = _blocking(backups.verify_snapshot)
     delete_snapshot = _blocking(backups.delete_snapshot)
 

@@ -12,6 +12,13 @@ class InvalidArgument(Error, ValueError):
     """The request is wrong. Repeating it cannot succeed."""
 
 
+class OutOfReach(InvalidArgument):
+    """A cursor or a moment lies before the past that the server has, or in another history."""
+
+    earliest_us: int = 0
+    """The earliest time in reach, in microseconds since 1970."""
+
+
 class NotFound(Error, LookupError):
     """There is no such collection, alias, column or snapshot."""
 
@@ -78,8 +85,13 @@ _BY_CODE: dict[int, type[Error]] = {
 }
 
 
-def from_code(code: int, message: str, retry_after: float | None = None) -> Error:
+def from_code(
+    code: int, message: str, retry_after: float | None = None, earliest_us: int | None = None
+) -> Error:
     """Returns the exception for a gRPC status code."""
     error = _BY_CODE.get(code, Internal)(message)
+    if earliest_us is not None:
+        error = OutOfReach(message)
+        error.earliest_us = earliest_us
     error.retry_after = retry_after
     return error

@@ -284,3 +284,5 @@ class Snapshot(TypedDict):
     damage: str
     written_files: int
     written_bytes: int
+    scheduled: bool
+    access: bool

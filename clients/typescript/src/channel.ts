@@ -49,7 +49,7 @@ export type Only<Body, Wire> = Body & Record<Exclude<keyof Body, keyof Wire>, ne
 
 /** Calls without options that change nothing, or nothing more when they are repeated. */
 const HARMLESS =
-  /\/(List|Describe|Get|Verify|Warm|Flush|Analyze|Embed|Explain|WhoAmI|Stats|Status|Route|RestartCheck|Windows|Slow|Findings)/;
+  /\/(List|Describe|Get|Verify|Warm|Flush|Analyze|Embed|Explain|WhoAmI|Stats|Status|Route|RestartCheck|Windows|Slow|Findings|Changes)/;
 
 /** Calls that take as long as their work. */
 const LONG = /\/(Flush|Embed|Warm|Verify|Profile|DeleteSnapshot|Clone|Undo|Erase)/;

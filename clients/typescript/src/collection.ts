@@ -1,5 +1,6 @@
 // The methods of a collection.
 
+import { type ChangePage, type ChangesOptions, changePages } from "./changes.js";
 import type { AnswerOf, Channel, Message, ReadOptions } from "./channel.js";
 import { type CountOptions, told, type WriteOptions } from "./copies.js";
 import {
@@ -16,7 +17,7 @@ import { constant, filterMessage, type Moment, momentFields, type Undone } from 
 import { load, type ModelColumn, type Plan, type Source, type Written } from "./loading.js";
 import { drawMap, type MapOptions, type Picture } from "./maps.js";
 import { parted } from "./names.js";
-import { deleteIds, exportPages, idList, type Rows, readRows } from "./reading.js";
+import { deleteIds, type ExportOptions, exportPages, idList, type Rows, readRows } from "./reading.js";
 import { Remote } from "./remote.js";
 import {
   type Hits,
@@ -426,8 +427,15 @@ export class Collection<R extends object = Row> {
   }
 
   /** Yields pages with all columns, as the collection was when the first page was asked for. */
-  export(options: ReadOptions & Keyed & Filtered = {}): AsyncGenerator<Rows<R>, void> {
+  export(options: ExportOptions = {}): AsyncGenerator<Rows<R>, void> {
     return exportPages(this.#remote, options);
+  }
+
+  /** Yields pages of what was written and deleted after a cursor, a moment, or now. */
+  changes<const Names extends Column<R> = "**">(
+    options: ChangesOptions<Names> = {},
+  ): AsyncGenerator<ChangePage<Selected<R, Names | "id">>, void> {
+    return changePages(this.#remote, options);
   }
 
   /** Counts rows by groups, and computes figures of each group. */

@@ -8,7 +8,7 @@ import { tolerating, VicinalError } from "./errors.js";
 import { type Moment, momentFields } from "./history.js";
 import { parted } from "./names.js";
 import type { CallOptions, ConnectOptions, Optional, Position } from "./settings.js";
-import type { Row } from "./values.js";
+import { checkId, type Id, type Row } from "./values.js";
 import type { Calls, Routes, Streams } from "./wire.js";
 
 /** The answer of a call, in protobuf's JSON. */
@@ -217,17 +217,43 @@ export class Database {
     return (await this.call("Snapshots/ListSnapshots", request, call)).snapshots;
   }
 
-  /** Restores all collections of a snapshot or one, and returns their names. `into` renames it. */
+  /**
+   * Restores all collections of a snapshot or one, and returns their names. `into` renames it.
+   * `snapshot` is an id, or "latest", which without a collection implies `everything`.
+   */
   restoreSnapshot(
     snapshot: string,
     options: SnapshotOptions &
-      Optional<{ collection: string; into: string; aliases: boolean }> = {},
+      Optional<{
+        collection: string;
+        into: string;
+        aliases: boolean;
+        /** Each collection returns to its own database, with its aliases, unless it has already. */
+        everything: boolean;
+        /** Also restore users, keys and roles. */
+        access: boolean;
+      }> = {},
   ): Promise<string[]> {
     const { into, ...rest } = options;
-    const all = { ...rest, snapshot, intoCollection: into, intoDatabase: this.#channel.database };
+    const isWhole = rest.everything || (snapshot === "latest" && !rest.collection);
+    const intoDatabase = isWhole ? "" : this.#channel.database;
+    const all = { ...rest, snapshot, intoCollection: into, intoDatabase };
     return this.#job("Snapshots/RestoreSnapshot", all, (it) =>
       it.restored?.collections.map((restored) => restored.collection as string),
     );
+  }
+
+  /** Upserts a tenant's rows from a snapshot. */
+  async restoreTenant(
+    snapshot: string,
+    options: SnapshotOptions & { collection: string; key: Id } & Optional<{ into: string }>,
+  ) {
+    const { collection: name, key, into, ...rest } = options;
+    checkId(key, "key");
+    const to = { intoDatabase: this.#channel.database, intoCollection: into };
+    const collection = name.includes("/") ? name : `${to.intoDatabase}/${name}`;
+    const all = { ...rest, ...to, snapshot, collection, key: String(key) };
+    return this.#job("Snapshots/RestoreTenant", all, (it) => it.restored);
   }
 
   /** Reads every file of a snapshot, and returns the damaged ones. */

@@ -27,6 +27,7 @@ export interface Circumstances {
   status?: number | undefined;
   requestId?: string | undefined;
   retryAfterMs?: number | undefined;
+  earliest?: Date | undefined;
   details?: readonly unknown[] | undefined;
   cause?: unknown;
 }
@@ -41,6 +42,8 @@ export class VicinalError extends Error {
   readonly requestId: string | undefined;
   /** When the call may succeed, if the server said so. */
   readonly retryAfterMs: number | undefined;
+  /** Set if a cursor or a moment is out of reach: the earliest time in reach. */
+  readonly earliest: Date | undefined;
   readonly details: readonly unknown[];
 
   constructor(code: Code, message: string, known: Circumstances = {}) {
@@ -49,6 +52,7 @@ export class VicinalError extends Error {
     this.status = known.status;
     this.requestId = known.requestId;
     this.retryAfterMs = known.retryAfterMs;
+    this.earliest = known.earliest;
     this.details = known.details ?? [];
   }
 }
@@ -66,10 +70,11 @@ export function canceled(signal: AbortSignal): VicinalError {
 
 /** Reads the server's `{code, message, details}`. Anything else gives nothing. */
 export function reported(body: unknown, known: Circumstances): VicinalError | undefined {
-  const { code, message, details } = (body ?? {}) as Record<string, unknown>;
+  const { code, message, details, earliest_us: us } = (body ?? {}) as Record<string, unknown>;
   if (typeof code !== "string" || typeof message !== "string") return undefined;
   return new VicinalError(CODES.find((it) => it === code) ?? "unknown", message, {
     ...known,
+    earliest: typeof us === "string" ? new Date(Math.ceil(Number(us) / 1000)) : undefined,
     details: Array.isArray(details) ? details : [],
   });
 }

@@ -1,5 +1,6 @@
 // The client of Vicinal, a vector database server.
 
+export type { Change, ChangePage, ChangesOptions } from "./changes.js";
 export type { Given, ReadOptions } from "./channel.js";
 export type {
   AggregateOptions,
@@ -23,7 +24,7 @@ export { type Highlight, marked } from "./highlights.js";
 export type { Moment, Undone } from "./history.js";
 export { LoadError, type Source, type Written } from "./loading.js";
 export type { MapOptions, Picture } from "./maps.js";
-export type { Rows } from "./reading.js";
+export type { ExportOptions, Rows } from "./reading.js";
 export type {
   Example,
   Facet,

@@ -21,6 +21,11 @@ export interface Rows<R = Row> {
   missingRows: string[];
 }
 
+export interface ExportOptions extends ReadOptions, Keyed, Filtered {
+  /** Called after the last page, with the cursor from which `changes` goes on. */
+  onCursor?: ((cursor: string) => void) | undefined;
+}
+
 interface WireRows {
   rows: object[];
   types: Types;
@@ -61,14 +66,14 @@ export async function deleteIds(
 
 export async function* exportPages<R>(
   remote: Remote,
-  options: ReadOptions & Keyed & Filtered,
+  { onCursor, ...options }: ExportOptions,
 ): AsyncGenerator<Rows<R>, void> {
   const { channel } = remote;
   const fields = { encoding: "base64", ...channel.freshness(options) };
   const lines = await channel.transport.stream(
     ...remote.request("export", "read", fields, options),
   );
-  let head: { count: number; types: Types } | undefined;
+  let head: { count: number; types: Types; cursor?: string | null } | undefined;
   let count = 0;
   for await (const line of lines) {
     if (head === undefined) {
@@ -81,4 +86,5 @@ export async function* exportPages<R>(
   }
   // A proxy may end an answer properly although the server did not.
   if (count !== head?.count) throw lines.brokenOff(`after ${count} of ${head?.count} rows`);
+  onCursor?.(head.cursor ?? "");
 }

@@ -168,6 +168,10 @@ test("tenants have their own ids, and are listed and dropped", async () => {
   );
   assert.equal(await docs.delete(0, { key: 7 }), 1);
   assert.equal(await docs.delete({ filter: "id = 0", key: 8 }), 1);
+  const { id = "" } = await db.createSnapshot({ collections: [docs.name] });
+  assert.equal(await docs.dropTenant(8), 1);
+  assert.equal((await db.restoreTenant("latest", { collection: docs.name, key: 8 })).snapshot, id);
+  await db.deleteSnapshot(id);
   assert.equal(await docs.dropTenant(8), 1);
   assert.deepEqual(
     (await docs.tenants()).map((it) => [it.key, it.rows]),

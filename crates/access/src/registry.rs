@@ -3,9 +3,11 @@
 mod changes;
 mod format;
 mod notes;
+mod restore;
 mod sign_outs;
 
 pub use notes::Topic;
+pub use restore::RestoredAccess;
 
 use crate::caller::{Caller, CallerName, User};
 use crate::cookie::Cookie;

@@ -16,6 +16,17 @@ pub enum Removal {
 }
 
 impl Client {
+    /// Returns the id of the cluster that answers, in hexadecimal digits. It needs no right.
+    ///
+    /// # Errors
+    /// Only the errors common to all calls.
+    pub async fn cluster_id(&self) -> Result<String> {
+        let check = |link: Link, _| async { link.check_health().await.map(tonic::Response::new) };
+        let headers = self.call((), check).await?;
+        let id = headers.get(crate::route::CLUSTER_HEADER).and_then(|id| id.to_str().ok());
+        id.map(String::from).ok_or_else(|| self.answer_error("it names no cluster"))
+    }
+
     /// Describes the nodes, the shards, the moves under way and the feature level. A server without
     /// peers is a cluster of one node.
     ///

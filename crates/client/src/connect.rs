@@ -34,7 +34,7 @@ type Attempt<'a> = Pin<Box<dyn Future<Output = Result<Response<Untyped>, Status>
 pub struct Client {
     shared: Arc<Shared>,
     database: String,
-    timeout: Option<Duration>,
+    pub(crate) timeout: Option<Duration>,
     write_timeout_ms: u32,
     traceparent: Option<AsciiMetadataValue>,
     pub(crate) consistency: proto::Consistency,

@@ -59,12 +59,20 @@ impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
     /// # Errors
     /// Those of the method.
     pub async fn send(&self, message: C::Encode) -> Result<C::Decode, MethodError> {
+        Ok(self.send_detailed(message).await?)
+    }
+
+    /// Like [`send`](Self::send), with all details of a failure.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn send_detailed(&self, message: C::Encode) -> Result<C::Decode, Failed> {
         let send = |link: Link, request| async move {
             link.dynamic().await?.unary(request, self.path.clone(), self.codec.clone()).await
         };
         let mut requests = self.client.requests(message);
         let send = |link, is_last| send(link, requests(is_last));
-        Ok(self.client.repeat(self.aim.0.as_ref(), send).await?)
+        self.client.repeat(self.aim.0.as_ref(), send).await
     }
 
     /// Calls a method that streams its answers.
@@ -88,8 +96,14 @@ impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
 }
 
 impl From<Failed> for MethodError {
-    fn from(Failed { error, retry_after }: Failed) -> Self {
+    fn from(Failed { error, retry_after, .. }: Failed) -> Self {
         Self { error, retry_after }
+    }
+}
+
+impl From<MethodError> for Failed {
+    fn from(MethodError { error, retry_after }: MethodError) -> Self {
+        Self { retry_after, ..error.into() }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Reading a whole collection as it was at one moment.
 
 use crate::aim::Aim;
+use crate::changes::Cursor;
 use crate::collection::Collection;
 use crate::connect::Client;
 use crate::error::{Error, Result};
@@ -40,6 +41,7 @@ pub struct Export {
     embeddings: Vec<proto::EmbeddedColumn>,
     scaling: proto::Scaling,
     index_dimensions: Vec<proto::IndexDimensions>,
+    cursor: Vec<u8>,
     row_count: u64,
     received_count: u64,
     missing_rows: Vec<String>,
@@ -94,6 +96,7 @@ impl Collection {
             row_count,
             missing_rows,
             read_at,
+            cursor,
             ..
         }) = head
         else {
@@ -114,6 +117,7 @@ impl Collection {
             index_dimensions,
             row_count,
             received_count: 0,
+            cursor,
             missing_rows,
         })
     }
@@ -166,6 +170,19 @@ impl Export {
     /// The whole declaration, to make the same collection elsewhere.
     pub fn declaration(&self) -> CollectionSpec {
         self.declaration.clone()
+    }
+
+    /// Where the [feed](Collection::changes) goes on from exactly these rows.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the server gave none.
+    pub fn cursor(&self) -> Result<Cursor> {
+        let none = || {
+            Error::Invalid(
+                "the export has no cursor; upgrade all nodes, and export all shards".to_owned(),
+            )
+        };
+        (!self.cursor.is_empty()).then(|| Cursor(self.cursor.clone())).ok_or_else(none)
     }
 
     /// How many rows all pages have together.

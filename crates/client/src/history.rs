@@ -217,7 +217,7 @@ impl Undo {
 }
 
 impl Moment {
-    fn fields(self) -> (Option<i64>, Option<u64>) {
+    pub(crate) fn fields(self) -> (Option<i64>, Option<u64>) {
         match self {
             Self::At(micros) => (Some(micros), None),
             Self::Ago(time) => (None, Some(time.as_micros().try_into().unwrap_or(u64::MAX))),

@@ -53,6 +53,7 @@ mod session;
 
 mod access;
 mod aggregate;
+mod changes;
 mod chunks;
 mod cluster;
 mod collection;
@@ -90,6 +91,7 @@ mod unfrozen;
 
 pub use aggregate::{Aggregate, Group, Groups};
 pub use aim::Aim;
+pub use changes::{ChangePage, Cursor, Feed, RowChange};
 pub use chunks::{Chunk, Chunker, estimated_tokens};
 pub use cluster::Removal;
 pub use collection::{Apply, Collection, FlushUntil, Partial};
@@ -104,13 +106,14 @@ pub use index_spec::IndexSpec;
 pub use map::{Map, Picture};
 pub use names::column_name;
 pub use query::{Diverse, Fuse, Nearest, Query, Recommend, RecommendMethod, Rerank, Text};
-pub use retry::Retry;
+pub use retry::{Failed, Retry};
 pub use rows::{Columns, Rows, Scalars, SparseVector, Value, Vectors};
 pub use scroll::Scroll;
 pub use search::{
     Explain, Facet, FacetCounts, FacetValue, Found, Highlight, HitGroup, Hits, Many, ManyTrees,
     Matches, One, OneTree, Ranked, Search, SearchPages, Stage, StageHit, TreePages,
 };
+pub use snapshots::Restore;
 pub use spec::{
     CollectionSpec, ColumnSpec, EmbedSpec, MultiSpec, SparseSpec, TextSpec, VectorSpec,
     column_index, default_value, default_vector, embedding, index_spec, scalar_type, vector_type,

@@ -34,12 +34,17 @@ pub struct Retry {
     pub wait_max: Duration,
 }
 
-/// The failure of an attempt.
-#[derive(Debug)]
-pub(crate) struct Failed {
-    pub(crate) error: Error,
+/// A failure with the details that the server has sent. It converts into an [`Error`].
+#[derive(Debug, thiserror::Error)]
+#[error("{error}")]
+#[non_exhaustive]
+pub struct Failed {
+    /// The failure of the last attempt.
+    pub error: Error,
     /// When the call may succeed, if the server said so.
-    pub(crate) retry_after: Option<Duration>,
+    pub retry_after: Option<Duration>,
+    /// Set if a cursor or a moment is out of reach: the earliest time in reach, in microseconds.
+    pub earliest_us: Option<i64>,
 }
 
 /// Is told of each failed attempt that is repeated, with the time that the attempt took.
@@ -128,7 +133,15 @@ impl Failed {
 
     pub(crate) fn new(status: &Status, address: &str) -> Self {
         let retry_after = status.get_details_retry_info().and_then(|info| info.retry_delay);
-        Self { error: Error::from_status(status, address), retry_after }
+        let info = status.get_details_error_info().filter(|info| info.reason == "OUT_OF_REACH");
+        let earliest_us = info.and_then(|info| info.metadata.get("earliest_us")?.parse().ok());
+        Self { error: Error::from_status(status, address), retry_after, earliest_us }
+    }
+}
+
+impl From<Error> for Failed {
+    fn from(error: Error) -> Self {
+        Self { error, retry_after: None, earliest_us: None }
     }
 }
 

@@ -11,5 +11,6 @@ mod nodes;
 mod target;
 
 pub(crate) use attempts::Attempts;
+pub(crate) use belonging::CLUSTER_HEADER;
 pub(crate) use nodes::{Nodes, Routing};
 pub(crate) use target::{Target, Work};

@@ -136,6 +136,22 @@ impl Vectors {
         })
     }
 
+    /// The elements of one of so many rows.
+    fn row_bytes(&self, row: usize, row_count: usize) -> &[u8] {
+        let width = self.bytes.len() / row_count;
+        self.list_bytes(row).unwrap_or_else(|| &self.bytes[row * width..][..width])
+    }
+
+    fn take(&self, places: &[u32], row_count: usize) -> Self {
+        let parts = Vec::from_iter(places.iter().map(|at| self.row_bytes(*at as usize, row_count)));
+        let mut taken = Self::dense(self.element, parts.concat().into());
+        taken.sparse = self.sparse.as_ref().map(|all| pick(all, places));
+        if let Some(counts) = self.counts() {
+            taken = Self::multi(pick(counts, places), taken);
+        }
+        taken.with_nulls(pick(&self.nulls, places))
+    }
+
     /// Adds vectors behind these. `rows` is where they end up.
     fn append(&mut self, other: Self, rows: &Range<usize>) {
         if !self.nulls.is_empty() || !other.nulls.is_empty() {
@@ -267,6 +283,26 @@ impl Rows {
         let row_bytes = vectors.bytes.len() / self.len().max(1);
         let bytes = vectors.bytes.get(row * row_bytes..(row + 1) * row_bytes)?;
         vectors.element.map(|element| decode(element, bytes))
+    }
+
+    /// The elements of a row's vector or list as they went over the wire; none if it is null or sparse.
+    pub fn vector_bytes(&self, name: &str, row: usize) -> Option<&[u8]> {
+        let vectors =
+            self.vector_column(name).filter(|of| !of.is_null(row) && of.sparse.is_none())?;
+        (row < self.len()).then(|| vectors.row_bytes(row, self.len()))
+    }
+
+    /// The rows at some places, in the order of the places.
+    ///
+    /// # Panics
+    /// If a place is not below [`len`](Self::len), or a column is shorter.
+    #[must_use]
+    pub fn take(&self, places: &[u32]) -> Self {
+        let vectors = |(name, of): &(String, Vectors)| (name.clone(), of.take(places, self.len()));
+        let scalars =
+            self.scalars.iter().map(|(name, of)| (name.clone(), of.take(places))).collect();
+        let (ids, key_column) = (self.ids.take(places), self.key_column.clone());
+        Self { ids, vectors: self.vectors.iter().map(vectors).collect(), scalars, key_column }
     }
 
     /// The sparse vector of a row; none if it is null, or there is no such sparse column.
@@ -475,6 +511,11 @@ impl Rows {
         rows.check().map_err(|error| error.to_string())?;
         Ok(rows)
     }
+}
+
+/// The values at some places. An empty list, as that of no nulls, stays empty.
+fn pick<T: Clone>(all: &[T], places: &[u32]) -> Vec<T> {
+    places.iter().filter(|_| !all.is_empty()).map(|at| all[*at as usize].clone()).collect()
 }
 
 /// Stored elements as floats; bits as 0 and 1.

@@ -3,9 +3,53 @@
 use crate::connect::Client;
 use crate::error::{Error, Result};
 use crate::link::Link;
-use crate::proto;
+use crate::{convert, proto};
 use tonic::codec::Streaming;
+use tonic::codegen::http::uri::PathAndQuery;
 use tonic::{Response, Status};
+use vicinal_api::{SizedCodec, v1};
+
+/// A restore to be made; from [`Client::restore`].
+#[derive(Clone, Debug)]
+#[must_use = "nothing happens before `send`"]
+pub struct Restore {
+    client: Client,
+    message: v1::RestoreSnapshotRequest,
+}
+
+impl Restore {
+    /// Also restores databases and aliases, and passes over the collections that came from this
+    /// snapshot. `latest` without a collection implies it.
+    pub fn everything(mut self) -> Self {
+        self.message.everything = true;
+        self
+    }
+
+    /// Also restores users, keys and roles, to a server that has at most its first admin.
+    pub fn access(mut self) -> Self {
+        self.message.access = true;
+        self
+    }
+
+    /// Restores, and calls `progress` with updates.
+    ///
+    /// # Errors
+    /// As [`Client::restore_snapshot`].
+    pub async fn send(
+        self,
+        progress: impl FnMut(&proto::SnapshotProgress),
+    ) -> Result<proto::RestoredSnapshot> {
+        let Self { client, message } = self;
+        let has_later_options = message.everything || message.access;
+        let answers = client.begin("/vicinal.v1.Snapshots/RestoreSnapshot", message).await?;
+        let step = |answer: proto::RestoreSnapshotResponse| step(answer.restored, answer.progress);
+        let restored = client.last(Ok(answers), step, progress).await?;
+        if has_later_options && restored.snapshot.is_empty() {
+            return Err(client.answer_error("it has restored only collections; upgrade it"));
+        }
+        Ok(restored)
+    }
+}
 
 /// One response of a long-running call.
 enum Step<T> {
@@ -56,10 +100,26 @@ impl Client {
         request: proto::RestoreSnapshotRequest,
         progress: impl FnMut(&proto::SnapshotProgress),
     ) -> Result<Vec<proto::RestoredCollection>> {
-        let answers =
-            self.live_link().await?.snapshot_jobs().restore_snapshot(self.unhurried(request)).await;
-        let step = |answer: proto::RestoreSnapshotResponse| step(answer.restored, answer.progress);
-        Ok(self.last(answers, step, progress).await?.collections)
+        Ok(self.restore(&request).send(progress).await?.collections)
+    }
+
+    /// Prepares a restore that takes further options.
+    pub fn restore(&self, request: &proto::RestoreSnapshotRequest) -> Restore {
+        Restore { client: self.clone(), message: convert::current(request) }
+    }
+
+    /// Upserts the rows that one tenant has in a snapshot.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` if it has none, and those of a write.
+    pub async fn restore_tenant(
+        &self,
+        request: proto::RestoreTenantRequest,
+        progress: impl FnMut(&proto::SnapshotProgress),
+    ) -> Result<proto::RestoredTenant> {
+        let answers = self.begin("/vicinal.v1.Snapshots/RestoreTenant", request).await?;
+        let step = |answer: proto::RestoreTenantResponse| step(answer.restored, answer.progress);
+        self.last(Ok(answers), step, progress).await
     }
 
     /// Reads every file of a snapshot and reports the damaged ones.
@@ -94,6 +154,18 @@ impl Client {
         let answer = self.live_link().await?.snapshots().delete_snapshot(request).await;
         let answer = answer.map_err(|status| Error::from_status(&status, self.address()))?;
         Ok(answer.into_inner())
+    }
+
+    /// Begins a call that the released stub cannot make.
+    async fn begin<Q, A>(&self, path: &'static str, message: Q) -> Result<Response<Streaming<A>>>
+    where
+        Q: prost::Message + 'static,
+        A: prost::Message + Default + 'static,
+    {
+        let failed = |status: Status| Error::from_status(&status, self.address());
+        let mut stub = self.live_link().await?.dynamic().await.map_err(failed)?;
+        let (request, path) = (self.unhurried(message), PathAndQuery::from_static(path));
+        stub.server_streaming(request, path, SizedCodec::default()).await.map_err(failed)
     }
 
     /// Reads answers up to the one that ends the call.

@@ -279,6 +279,15 @@ impl CollectionSpec {
         features.into_iter().find_map(|(is_used, feature)| is_used.then_some(feature))
     }
 
+    /// The names of its columns: scalars, then dense, sparse and listed vectors.
+    pub fn column_names(&self) -> Vec<&str> {
+        let v1::CollectionSpec { columns, vectors, sparse, multi, .. } = &self.message;
+        let names = columns.iter().map(|of| &*of.name).chain(vectors.iter().map(|of| &*of.name));
+        let sparse = sparse.iter().flat_map(|all| &all.columns).map(|of| &*of.name);
+        let multi = multi.iter().flat_map(|all| &all.columns).map(|of| &*of.name);
+        names.chain(sparse).chain(multi).collect()
+    }
+
     /// The collection's name.
     pub fn name(&self) -> &str {
         &self.message.name

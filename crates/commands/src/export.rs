@@ -4,9 +4,11 @@ mod destination;
 mod shown;
 mod text_file;
 
+pub(crate) use shown::Shown;
+pub(crate) use text_file::write_object;
+
 use destination::{Destination, Existing};
 use serde_json::json;
-use shown::Shown;
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use text_file::{Syntax, TextFile};
@@ -45,6 +47,10 @@ pub struct Args {
     /// Also write the collection's declaration to this file, for `vicinal apply`.
     #[arg(long, value_name = "FILE.yaml")]
     declaration: Option<PathBuf>,
+
+    /// Also write the cursor to this file. `vicinal changes` goes on from it.
+    #[arg(long, value_name = "FILE")]
+    cursor_file: Option<PathBuf>,
 
     #[command(flatten)]
     key: KeyArgs,
@@ -86,13 +92,19 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             "is named for both rows and declaration; give two files",
         ));
     }
+    let existing = if args.overwrite { Existing::Replace } else { Existing::Refuse };
+    if let Some(path) = &args.cursor_file {
+        if args.declaration.iter().chain([&args.file]).any(|other| other == path) {
+            return Err(Failure::file(path, "is named twice; give the cursor its own file"));
+        }
+        Destination::open(path, existing)?;
+    }
     let is_piped = args.declaration.iter().chain([&args.file]).any(|path| path == Path::new("-"));
     if is_piped && args.json {
         return Err(Failure::new(
             "the export goes to standard output; leave out --json, or name a file",
         ));
     }
-    let existing = if args.overwrite { Existing::Replace } else { Existing::Refuse };
     let rows = Destination::open(&args.file, existing)?;
     if format == Format::Parquet && rows.is_terminal() {
         return Err(Failure::new(
@@ -175,6 +187,9 @@ async fn export(
         declaration.finish()?;
     }
     rows.finish()?;
+    if let Some(path) = &args.cursor_file {
+        replace_file(path, &export.cursor()?)?;
+    }
     print_summary(args, &export)
 }
 
@@ -191,7 +206,14 @@ async fn copy(
     Ok(())
 }
 
-fn write_failure(path: &Path, error: &io::Error) -> Failure {
+/// Gives a file this line, atomically and durably.
+pub(crate) fn replace_file(path: &Path, line: &dyn std::fmt::Display) -> Result<(), Failure> {
+    let mut file = Destination::open(path, Existing::Replace)?;
+    writeln!(file.file(), "{line}").map_err(|error| write_failure(path, &error))?;
+    file.finish()
+}
+
+pub(crate) fn write_failure(path: &Path, error: &io::Error) -> Failure {
     if error.kind() == ErrorKind::BrokenPipe {
         Failure::OutputClosed
     } else {
@@ -206,6 +228,7 @@ fn print_summary(args: &Args, export: &Export) -> Result<(), Failure> {
             "collection": name,
             "file": file.to_string(),
             "rows": export.row_count(),
+            "cursor": export.cursor().ok().map(|cursor| cursor.to_string()),
             "missing_rows": export.missing_rows(),
         }));
     }

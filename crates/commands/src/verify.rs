@@ -33,6 +33,7 @@ pub fn run(target: &Target, form: Form) -> Result<(), Failure> {
     }
     match problems.len() {
         0 => Ok(()),
+        1 => Err(Failure::new(format!("`{}` has a problem", target.collection))),
         count => Err(Failure::new(format!("`{}` has {count} problems", target.collection))),
     }
 }

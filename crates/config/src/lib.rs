@@ -22,8 +22,8 @@ mod yaml;
 pub use settings::{
     AuditConfig, AuditUse, AuthConfig, AuthRequired, Balance, CacheConfig, ClientCertificates,
     ClusterConfig, Config, ConfigError, DoctorConfig, FlushConfig, GRPC_PORT, GpuConfig, GpuUse,
-    HistoryConfig, HttpConfig, JwtConfig, LimitsConfig, Loaded, LogConfig, LogFormat, McpConfig,
-    MemoryConfig, MetricsConfig, MilvusConfig, ModelConfig, ProfilesConfig, RaftConfig,
+    HistoryConfig, HttpConfig, JwtConfig, KeepConfig, LimitsConfig, Loaded, LogConfig, LogFormat,
+    McpConfig, MemoryConfig, MetricsConfig, MilvusConfig, ModelConfig, ProfilesConfig, RaftConfig,
     SearchConfig, ServerConfig, SlowConfig, SnapshotsConfig, StorageConfig, TieringConfig,
     TlsConfig, TraceCompression, TraceHeaders, TracesConfig, duration_ms, shown_url, with_port,
 };

@@ -128,8 +128,8 @@ pub struct ServerConfig {
     pub tls: TlsConfig,
 }
 
-/// Snapshot stores and transfer rates.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// Snapshot stores, transfer rates and the schedule of backups.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct SnapshotsConfig {
     /// The default store. Empty means `snapshots` in the data directory.
@@ -138,6 +138,46 @@ pub struct SnapshotsConfig {
     pub other_stores: bool,
     /// Maximum bytes per second for each snapshot, restore or verification; 0 for no limit.
     pub bytes_per_second: u64,
+    /// Seconds between the backups of this node; 0 for none.
+    pub every_s: u64,
+    /// The backups that stay.
+    pub keep: KeepConfig,
+    /// Seconds between the backups that are read whole; 0 for only the first.
+    pub verify_s: u64,
+    /// Whether backups hold users, keys and roles.
+    pub access: bool,
+}
+
+/// The backups that stay. One rule is enough to keep a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct KeepConfig {
+    /// The newest so many.
+    pub last: usize,
+    /// The newest of each of the last so many days that have one.
+    pub days: usize,
+    /// The same for weeks.
+    pub weeks: usize,
+}
+
+impl Default for SnapshotsConfig {
+    fn default() -> Self {
+        Self {
+            store: String::new(),
+            other_stores: false,
+            bytes_per_second: 0,
+            every_s: 0,
+            keep: KeepConfig::default(),
+            verify_s: 7 * 86_400,
+            access: false,
+        }
+    }
+}
+
+impl Default for KeepConfig {
+    fn default() -> Self {
+        Self { last: 24, days: 7, weeks: 4 }
+    }
 }
 
 /// Where data is kept, and the log.

@@ -164,6 +164,11 @@ impl Engine {
         self.inner.erasers.lock().push(Box::new(empty));
     }
 
+    /// Whether a test has planted a bug on its disk.
+    pub fn has_planted(&self, bug: vicinal_storage::Bug) -> bool {
+        bug.is_on(&*self.options().disk)
+    }
+
     pub(crate) fn erase_other_caches(&self) {
         self.inner.erasers.lock().iter().for_each(|empty| empty());
     }

@@ -72,7 +72,9 @@ pub use admin::history::{
 };
 pub use admin::levels::Level;
 pub use admin::restarts::Obstacle;
-pub use admin::snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
+pub use admin::snapshot::{
+    Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging, TenantRestore,
+};
 pub use admin::store::{DamagedObject, NodeWarmed, StoreVerification};
 pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
 pub use catalogue::{AccessRecords, NotesChange, TextChange};
@@ -92,6 +94,8 @@ pub use peers::{
 };
 pub use reads::aggregate::{Aggregate, Aggregated, Figure, Function, Group};
 pub use reads::export::{Export, ExportPage, ExportPlace};
+pub use reads::feed::{Changed, Changes, ChangesPage, FeedStart, RowChange};
+pub use reads::feed_cursor::FeedCursor;
 pub use reads::routes::{Consistency, ShardRoute};
 pub use reads::tenants::{ListTenants, Tenant, TenantPage};
 pub use request::explanation::{

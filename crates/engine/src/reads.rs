@@ -2,6 +2,9 @@
 
 pub(crate) mod aggregate;
 pub(crate) mod export;
+pub(crate) mod feed;
+pub(crate) mod feed_cursor;
+pub(crate) mod past;
 pub(crate) mod routes;
 mod rows;
 pub(crate) mod tenants;
@@ -48,6 +51,14 @@ impl Reading {
             journal: None,
             fetcher: None,
         }
+    }
+
+    /// Whether a shard is ahead of the declaration, so that rows may have columns which it lacks.
+    fn lacks_columns(&self) -> bool {
+        self.live
+            .shards
+            .open()
+            .any(|of| of.settings().schema_version > self.live.info.schema_version)
     }
 
     /// About how long it takes to find the rows that pass.

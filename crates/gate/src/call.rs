@@ -171,7 +171,7 @@ impl Call {
 
     /// Notes a right that a stream must keep while it runs. A later check replaces an earlier one.
     fn rely_on(&self, right: Right, object: Object<'_>, rule: Option<&RowFilter>) {
-        if self.rpc.is_stream() {
+        if self.rpc.has_lease() {
             let (scope, rule) = (Scope::from(object), rule.map(RowFilter::key));
             let demands = &mut self.record().facts.lock().demands;
             demands.retain(|old| (old.right, &old.scope) != (right, &scope));

@@ -97,6 +97,7 @@ const TABLE: &[Row] = &[
     stream("Snapshots.CreateSnapshot", OnObject(Manage), Manages),
     unary("Snapshots.ListSnapshots", OnObject(Manage), Reads),
     stream("Snapshots.RestoreSnapshot", OnObject(Manage), Manages),
+    stream("Snapshots.RestoreTenant", OnObject(Manage), Manages),
     stream("Snapshots.VerifySnapshot", OnObject(Manage), Reads),
     unary("Snapshots.DeleteSnapshot", OnObject(Manage), Manages),
     unary("Store.WarmCollection", OnObject(Manage), Manages),
@@ -105,6 +106,7 @@ const TABLE: &[Row] = &[
     unary("History.DescribeHistory", OnObject(Manage), Reads),
     unary("History.CloneCollection", OnObject(Manage), Manages),
     unary("History.Undo", OnObject(Manage), Manages),
+    unary("History.Changes", OnObject(Read), Reads),
     unary("History.Erase", OnObject(Manage), Manages),
     unary("History.VerifyCollection", OnObject(Manage), Manages),
     unary("Trials.StartTrial", OnObject(Manage), Manages),
@@ -276,11 +278,16 @@ impl Rpc {
         matches!(self.effect(), Manages | ChangesAccess)
     }
 
+    /// Says whether its caller is checked again while it runs.
+    pub(crate) fn has_lease(self) -> bool {
+        self.is_stream() || self.name() == "History.Changes"
+    }
+
     /// Says whether its credentials are needed after it was let in.
     pub(crate) fn keeps_credentials(self) -> bool {
         // Milvus' snapshots are answered by our streams.
         let others = ["Access.RenewExport", "Milvus.CreateSnapshot", "Milvus.RestoreSnapshot"];
-        self.is_stream() || others.contains(&self.name())
+        self.has_lease() || others.contains(&self.name())
     }
 
     /// The condition for calling it.

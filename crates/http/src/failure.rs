@@ -23,6 +23,9 @@ pub(crate) struct Failure {
     message: String,
     /// Further facts, as encoded protobuf messages.
     details: Vec<Detail>,
+    /// If a cursor or a moment is out of reach: the earliest time in reach, in microseconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    earliest_us: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -44,7 +47,9 @@ impl Failure {
         });
         // Connect spells one name in its own way.
         let code = code_name(status.code()).to_lowercase().replace("cancelled", "canceled");
-        Self { code, message: status.message().to_owned(), details: details.collect() }
+        let earliest_us =
+            status.get_details_error_info().and_then(|mut of| of.metadata.remove("earliest_us"));
+        Self { code, message: status.message().to_owned(), details: details.collect(), earliest_us }
     }
 }
 

@@ -8,7 +8,7 @@ mod writing;
 
 pub(crate) use keys::{Tenant, add_keys, key_text, take_key};
 pub(crate) use reading::{Gaps, columns_of, ids_of, row_batch, single_id, typed_ids};
-pub(crate) use scalars::{integer, parameters_of, scalar};
+pub(crate) use scalars::{integer, parameters_of, scalar, timestamp};
 pub(crate) use vectors::query_vectors;
 pub(crate) use vicinal_forms::schemas::{
     AnyRow, AnyValue, Examples, Id, Integer, Parameters, Vector,

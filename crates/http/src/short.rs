@@ -5,6 +5,7 @@
 
 mod aggregates;
 mod asked;
+mod changes;
 mod collections;
 mod declaration;
 mod hits;
@@ -130,6 +131,10 @@ pub(crate) static ROUTES: &[Route] = routes! {
     POST Verb "Rows.Export"
     reads::export(keyed: Keyed, filtered: Filtered, encoded: Encoded, reading: Reading)
         -> reads::Line<'_>;
+    /// Reads a page of the rows that were written and deleted after a cursor or a moment.
+    POST Verb "History.Changes"
+    changes::changes(feed: changes::Feed, keyed: Keyed, filtered: Filtered, encoded: Encoded)
+        -> changes::Changed<'_>;
     /// Groups rows, and computes counts, minimums, maximums, sums and means.
     POST Verb "Rows.Aggregate"
     aggregates::aggregate(

@@ -113,7 +113,7 @@ pub(crate) async fn restore(
         collection: found.collection,
         into_database: cx.find_database(&request.target_db_name)?.name.clone(),
         into_collection: target.clone(),
-        aliases: false,
+        ..Default::default()
     };
     let restoring =
         async { last(cx.native.restore_snapshot(wanted).await?, |step| step.restored).await };

@@ -78,6 +78,12 @@ impl<'a> Wanted<'a> {
         Self { columns: schema.columns().iter().collect(), defaults, is_export: true }
     }
 
+    /// The same columns in the form of an export.
+    #[must_use]
+    pub fn lossless(self) -> Self {
+        Self { is_export: true, ..self }
+    }
+
     /// Whether the answer has a column.
     pub fn has(&self, column: ColumnId) -> bool {
         self.columns.iter().any(|wanted| wanted.id == column)

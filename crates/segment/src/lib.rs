@@ -74,7 +74,7 @@ pub use slots::slots_of;
 pub use steadiness::Steadiness;
 pub use tenants::have_windows;
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
-pub use view::{SegmentView, View, WAY_OUT};
+pub use view::{SegmentView, View, ViewEnd, WAY_OUT};
 pub use words::{
     Keys, KeysFound, KeysQuestion, PrunedPlan, Slices, learn_pruning, next_pruning_lesson,
 };

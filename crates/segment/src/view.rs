@@ -24,6 +24,19 @@ pub struct View {
     pub damaged: Vec<String>,
     /// The splits of a single shard whose other halves it no longer has.
     pub splits: u32,
+    /// How far each of its shards was. The view of some tenants has that only for an export.
+    pub ends: Vec<ViewEnd>,
+}
+
+/// The place in a shard's log up to which a view has all writes.
+#[derive(Clone, Copy, Debug)]
+pub struct ViewEnd {
+    /// The shard.
+    pub shard: ShardId,
+    /// The log index.
+    pub index: u64,
+    /// The wall clock of the last write up to there. 0 if it is not known.
+    pub written_micros: u64,
 }
 
 /// One segment of a view.

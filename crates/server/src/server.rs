@@ -183,6 +183,7 @@ impl Running {
             tracing::error!(%error, "handing over the leaderships ended in a bug");
         }
         self.membership.iter().for_each(Membership::stop_serving);
+        self.service.end_waits();
         self.stop.send_replace(true);
         let finishing = self.http.finish(tokio::time::Instant::now() + self.grace);
         if let (Err(error), ()) = tokio::join!(self.serving, finishing) {

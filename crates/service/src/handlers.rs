@@ -9,6 +9,7 @@ mod databases;
 mod declared;
 mod doctor;
 mod export;
+mod feed;
 mod gauges;
 mod history;
 mod ids;
@@ -67,6 +68,7 @@ pub struct Service {
     snapshot_rate: u64,
     store_reads: StoreReads,
     history_calls: history::HistoryCalls,
+    feed_waits: feed::FeedWaits,
     maps: RunningMaps,
     profiles: Profiles,
     monitor: Arc<Monitor>,
@@ -129,6 +131,7 @@ impl Service {
         };
         Self {
             monitor: Arc::new(Monitor::new(config, watched)),
+            feed_waits: feed::FeedWaits::new(config),
             backlog: writes::Backlog::new(Arc::clone(&local.clock)),
             doctor: Doctor::new(config.doctor.interval_s),
             router: Router::new(config, Arc::clone(&local), Arc::clone(&auth), peers.clone()),

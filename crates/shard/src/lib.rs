@@ -32,13 +32,14 @@ pub use devices::{Answer, Bid, DeviceFigures, DeviceOptions, Devices, Job, Probe
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 pub use shard::{
-    Applied, AskedFor, Branch, Build, Deletions, Entered, Files, Footprint, Fork, Forking, Indexes,
-    Learning, Lineage, LoggedSchema, Merges, Moment, PassedSplit, PastFigures, PinnedShard,
-    RecallDrift, RecordedQuery, RemotePin, RemoteShard, Replicas, Reply, Reversal, RowPlace,
-    Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, Step, Undone, Verified,
-    WriteKind, WriteNote, applied, check_staged, fork_folder, has_manifest, install,
-    is_of_far_segments, is_of_long_texts, is_of_replicas, last_schema, packs_of_state, params_of,
-    staged_names, take_splits, with_copied_packs, write_empty_manifest,
+    Applied, AskedFor, Branch, Build, Deletions, Entered, FeedMark, Files, Footprint, Fork,
+    Forking, Indexes, Learning, Lineage, ListedChange, Listing, ListingScope, LoggedSchema, Merges,
+    Moment, PassedSplit, PastFigures, PinnedShard, RecallDrift, RecordedQuery, RemotePin,
+    RemoteShard, Replicas, Reply, Reversal, RowPlace, Settings, Shadow, Shard, ShardFiles,
+    ShardLog, ShardOptions, Space, StagedSegment, Step, Undone, Verified, WriteKind, WriteNote,
+    applied, check_staged, fork_folder, has_manifest, install, is_of_far_segments,
+    is_of_long_texts, is_of_replicas, last_schema, packs_of_state, params_of, staged_names,
+    take_splits, with_copied_packs, write_empty_manifest,
 };
 pub use transfers::{FileInfo, Transfers};
 pub use write::{Copies, Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

@@ -6,6 +6,7 @@
 //! # Invariants
 //! * Files are stored under their SHA-256, so a store never receives the same file twice.
 //! * The manifest is written last, so an interrupted snapshot never appears.
+//! * A backup gets its manifest only after its new files were read back.
 //!
 //! # Example
 //! ```
@@ -16,7 +17,7 @@
 mod snapshots;
 
 pub use snapshots::{
-    Create, Created, Damaged, Deleted, Job, Listed, Manifest, ManifestCollection, Restore,
-    Restored, Snapshots, Verified, Work,
+    Backups, Create, Created, Damaged, Deleted, Extent, Job, LATEST, Listed, Manifest,
+    ManifestCollection, Restore, Restored, RestoredTenant, Snapshots, Verified, Whole, Work,
 };
 pub use vicinal_store::check_url as check_store;

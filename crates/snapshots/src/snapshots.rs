@@ -4,27 +4,33 @@ mod create;
 mod delete;
 mod format;
 mod job;
+mod latest;
 mod list;
 mod restore;
+mod schedule;
+mod tenant;
 mod transfer;
 mod verify;
 
 #[cfg(test)]
 mod tests;
 
-pub use create::{Create, Created};
+pub use create::{Create, Created, Extent};
 pub use delete::Deleted;
 use format::SnapshotId;
-pub use format::{Manifest, ManifestCollection};
+pub use format::{Manifest, ManifestCollection, Whole};
 pub use job::Job;
+pub use latest::LATEST;
 pub use list::Listed;
 pub use restore::{Restore, Restored};
+pub use schedule::Backups;
+pub use tenant::RestoredTenant;
 pub use verify::{Damaged, Verified};
 use vicinal_observe::Tag;
 
 use std::pin::Pin;
 use std::sync::Arc;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, RwLock, watch};
 use vicinal_config::{SnapshotsConfig, StorageConfig, shown_url};
 use vicinal_engine::Engine;
 use vicinal_store::Store;
@@ -44,6 +50,9 @@ pub struct Snapshots {
     /// Held while files are written to or removed from a store, so that a delete cannot remove a
     /// file that a new snapshot reuses. Held across IO, and no other lock is taken under it.
     changes: Mutex<()>,
+    /// Read during a restore. The schedule then deletes nothing.
+    restores: RwLock<()>,
+    schedule: watch::Sender<schedule::State>,
 }
 
 impl Snapshots {
@@ -62,7 +71,9 @@ impl Snapshots {
             config.store = folder.display().to_string();
         }
         let reserve = data.disk_reserve_bytes;
-        Self { engine, clock, config, reserve, changes: Mutex::new(()) }
+        let schedule = watch::Sender::new(schedule::State::new(clock.as_ref()));
+        let (changes, restores) = Default::default();
+        Self { engine, clock, config, reserve, changes, restores, schedule }
     }
 
     /// Says whether a request's URL means the configured store.
@@ -73,6 +84,11 @@ impl Snapshots {
     /// Reads the manifest of one snapshot.
     pub fn manifest<'a>(&'a self, store: &'a str, id: &'a str) -> Work<'a, Manifest> {
         Box::pin(async move { list::manifest(&self.open(store).await?, &id_in(id)?).await })
+    }
+
+    /// This cluster's id, as manifests have it.
+    fn cluster(&self) -> String {
+        self.engine.identity().cluster_id.map(|byte| format!("{byte:02x}")).concat()
     }
 
     /// The store of a URL; the configured one for the empty URL.

@@ -9,6 +9,7 @@ use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{ObjectMeta, ObjectStoreExt as _, WriteMultipart};
 use std::ops::Range;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -101,6 +102,23 @@ impl Store {
         Err(Error::exhausted(format!(
             "the snapshot adds {bytes} bytes to store {url}, whose disk has {available} free, of which {reserve} are reserved; delete snapshots, name a store elsewhere, or lower storage.disk_reserve_bytes"
         )))
+    }
+
+    /// Closes a folder of a directory to all but its owner and its group. A bucket has its own rules.
+    ///
+    /// # Errors
+    /// `Unavailable` if the folder stays open.
+    pub fn hide_from_others(&self, folder: &str) -> Result<()> {
+        let Some(path) = self.directory.as_ref().map(|it| it.join(folder)) else { return Ok(()) };
+        let found = FileDisk.create_dir_all(&path).and_then(|()| path.metadata());
+        let closed = found.and_then(|found| match found.permissions().mode() {
+            mode if mode & 0o007 == 0 => Ok(()),
+            mode => std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode & !0o007)),
+        });
+        closed.map_err(|error| {
+            Error::unavailable(format!("{} cannot be closed to other users", path.display()))
+                .caused_by(error)
+        })
     }
 
     /// Begins to write an object of `bytes`. Nobody sees it before it is finished.

@@ -15,7 +15,7 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 const HEADING: &str = "Signing in";
 
 /// How to sign in.
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub struct Credentials {
     /// A file with a key or a JWT. Otherwise VICINAL_KEY_FILE names one, or VICINAL_KEY holds the key.
     #[arg(long, value_name = "FILE", conflicts_with = "user", help_heading = HEADING)]
@@ -48,6 +48,47 @@ pub struct Credentials {
     /// A command may connect many times, but a pipe or a person answers only once.
     #[arg(skip)]
     read: Arc<OnceLock<ClientBuilder>>,
+
+    /// What its variables have after `VICINAL_`.
+    #[arg(skip)]
+    infix: &'static str,
+}
+
+/// How to sign in at the server of `--from`. That one never gets the secrets of the other.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Signing in at the source")]
+pub struct SourceCredentials {
+    /// A file with a key or a JWT. Otherwise VICINAL_FROM_KEY_FILE names one, or VICINAL_FROM_KEY holds the key.
+    #[arg(long, value_name = "FILE")]
+    from_key_file: Option<PathBuf>,
+
+    /// Use TLS and trust the authority in this PEM file.
+    #[arg(long, env = "VICINAL_FROM_CA", value_name = "FILE")]
+    from_ca: Option<PathBuf>,
+
+    /// Use TLS and show the client certificate in this PEM file.
+    #[arg(long, env = "VICINAL_FROM_CERTIFICATE", value_name = "FILE")]
+    from_certificate: Option<PathBuf>,
+
+    /// The file of that certificate's private key, if it has one of its own.
+    #[arg(long, env = "VICINAL_FROM_CERTIFICATE_KEY", value_name = "FILE")]
+    from_certificate_key: Option<PathBuf>,
+}
+
+impl SourceCredentials {
+    /// Returns a client's builder. Of the others, it takes only `--allow-plaintext`.
+    pub fn builder(&self, others: &Credentials) -> Result<ClientBuilder, Failure> {
+        let own = Credentials {
+            key_file: self.from_key_file.clone(),
+            ca: self.from_ca.clone(),
+            certificate: self.from_certificate.clone(),
+            certificate_key: self.from_certificate_key.clone(),
+            allow_plaintext: others.allow_plaintext,
+            infix: "FROM_",
+            ..Credentials::default()
+        };
+        own.builder()
+    }
 }
 
 impl Credentials {
@@ -95,22 +136,22 @@ impl Credentials {
 
     /// Flags win over variables, and among variables a key wins over a user.
     fn signed_in(&self, builder: ClientBuilder) -> Result<ClientBuilder, Failure> {
+        let variable = |name| variable(&format!("VICINAL_{}{name}", self.infix));
         if self.user.is_none() {
-            let path =
-                self.key_file.clone().or_else(|| variable("VICINAL_KEY_FILE").map(Into::into));
+            let path = self.key_file.clone().or_else(|| variable("KEY_FILE").map(Into::into));
             let key = path.as_deref().map(read_secret).transpose()?;
             // A pipe can be read only once.
             if let Some(path) = path.filter(|path| path != Path::new("-") && path.is_file()) {
                 return Ok(builder.key_from(move || std::future::ready(read_secret(&path))));
             }
-            if let Some(key) = key.or_else(|| variable("VICINAL_KEY")) {
+            if let Some(key) = key.or_else(|| variable("KEY")) {
                 return Ok(builder.key(key));
             }
         }
-        let Some(user) = self.user.clone().or_else(|| variable("VICINAL_USER")) else {
+        let Some(user) = self.user.clone().or_else(|| variable("USER")) else {
             return Ok(builder);
         };
-        let password = match (&self.password_file, variable("VICINAL_PASSWORD")) {
+        let password = match (&self.password_file, variable("PASSWORD")) {
             (Some(path), _) => read_secret(path)?,
             (None, Some(password)) => password,
             (None, None) => ask("password: ")?.ok_or_else(|| {

@@ -10,6 +10,9 @@ use vicinal_types::{Error, ErrorKind};
 /// of headers by default.
 const MESSAGE_BYTES_MAX: usize = 2_048;
 
+/// The key of an error's detail that says how far back the past goes.
+const EARLIEST_US: &str = "earliest_us";
+
 /// Turns an error into the code and message that the client sees.
 ///
 /// Causes go only to the log, because they mention files and internals.
@@ -19,6 +22,11 @@ pub fn status(error: &Error) -> Status {
         tracing::warn!(%code, error = %error, "request failed");
     }
     let message = shortened(error.message());
+    if let Some(micros) = error.earliest_micros() {
+        let earliest = [(EARLIEST_US.to_owned(), micros.to_string())];
+        let details = ErrorDetails::with_error_info("OUT_OF_REACH", "vicinal", earliest);
+        return Status::with_error_details(code, message, details);
+    }
     match error.retry_hint() {
         Some(wait) => {
             Status::with_error_details(code, message, ErrorDetails::with_retry_info(Some(wait)))
@@ -52,7 +60,11 @@ pub fn error_of(status: &Status) -> Option<Error> {
         Code::PermissionDenied => ErrorKind::Denied,
         Code::Ok | Code::Cancelled | Code::Unknown | Code::Unimplemented => return None,
     };
-    let error = Error::new(kind, status.message());
+    let earliest = status
+        .get_details_error_info()
+        .and_then(|info| info.metadata.get(EARLIEST_US)?.parse().ok());
+    let error =
+        earliest.into_iter().fold(Error::new(kind, status.message()), Error::reaching_back_to);
     Some(match status.get_details_retry_info().and_then(|info| info.retry_delay) {
         Some(wait) => error.retry_after(wait),
         None => error,

@@ -41,6 +41,7 @@ pub struct Error {
     kind: ErrorKind,
     message: String,
     retry_after: Option<Duration>,
+    earliest_micros: Option<u64>,
     source: Option<Box<dyn std::error::Error + Send + Sync>>,
 }
 
@@ -62,7 +63,13 @@ impl Error {
     /// Makes an error; the message is one lower-case sentence naming the thing,
     /// the value, the limit and the way out.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), retry_after: None, source: None }
+        Self {
+            kind,
+            message: message.into(),
+            retry_after: None,
+            earliest_micros: None,
+            source: None,
+        }
     }
 
     constructors! {
@@ -97,6 +104,18 @@ impl Error {
     /// When the same request may succeed, if that is known.
     pub fn retry_hint(&self) -> Option<Duration> {
         self.retry_after
+    }
+
+    /// Says that a moment or a cursor is out of reach, and how far back the past goes.
+    #[must_use]
+    pub fn reaching_back_to(mut self, earliest_micros: u64) -> Self {
+        self.earliest_micros = Some(earliest_micros);
+        self
+    }
+
+    /// The earliest moment in reach, if a moment or a cursor was refused.
+    pub fn earliest_micros(&self) -> Option<u64> {
+        self.earliest_micros
     }
 
     /// What the caller should do next.

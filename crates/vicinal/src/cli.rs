@@ -5,9 +5,9 @@ use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
 use vicinal_admin::{profile, slow, snapshot, store, top, warm};
 use vicinal_commands::{
-    aggregate, alias, analyze, apply, clone, count, databases, delete, describe, drop, embed,
-    erase, eval, explain, export, flush, get, health, history, list, rename, scroll, search, stats,
-    tenants, undo, undrop, update,
+    aggregate, alias, analyze, apply, changes, clone, count, databases, delete, describe, drop,
+    embed, erase, eval, explain, export, flush, get, health, history, list, rename, scroll, search,
+    stats, sync, tenants, undo, undrop, update,
 };
 use vicinal_import::{import, inspect};
 use vicinal_terminal::failure::Failure;
@@ -58,9 +58,9 @@ const GROUPS: [(&str, &[&str]); 9] = [
         "Read",
         &["search", "explain", "eval", "analyze", "get", "scroll", "count", "aggregate", "export"],
     ),
-    ("History", &["history", "undo", "undrop", "clone", "erase"]),
+    ("History", &["history", "changes", "undo", "undrop", "clone", "erase"]),
     ("Watch", &["health", "stats", "top", "slow", "doctor", "profile"]),
-    ("Operate", &["snapshot", "store", "cluster", "verify"]),
+    ("Operate", &["snapshot", "sync", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
     ("Measure", &["size", "tune", "bench", "machine", "calibrate"]),
 ];
@@ -166,6 +166,14 @@ enum Command {
     /// Show how far back you can go, the drops, and the writes that ended many rows.
     #[command(after_help = history::EXAMPLES)]
     History(history::Args),
+
+    /// Print the rows that were written and deleted, as JSON Lines.
+    #[command(after_help = changes::EXAMPLES)]
+    Changes(changes::Args),
+
+    /// Keep a standby in step with another cluster, or compare the two.
+    #[command(after_help = sync::EXAMPLES)]
+    Sync(sync::Args),
 
     /// Take back a write, or all writes since a moment.
     #[command(after_help = undo::EXAMPLES)]
@@ -340,6 +348,8 @@ impl Cli {
             Command::Completions { shell } => completions(shell),
             Command::Drop(args) => drop::run(&args),
             Command::History(args) => history::run(&args),
+            Command::Changes(args) => changes::run(&args),
+            Command::Sync(args) => sync::run(&args),
             Command::Undo(args) => undo::run(&args),
             Command::Undrop(args) => undrop::run(&args),
             Command::Clone(args) => clone::run(&args),

@@ -6,7 +6,7 @@ from typing import Any
 from .._names import listed
 from .._progress import Meter
 from ..errors import Internal
-from ..types import FilePath, Message, Names, Progress, Snapshot
+from ..types import FilePath, Key, Message, Names, Progress, Snapshot
 from .handles import DatabaseHandle, channel_of
 
 
@@ -44,19 +44,54 @@ async def restore_snapshot(
     collection: str | None = None,
     into: str | None = None,
     aliases: bool = False,
+    everything: bool = False,
+    access: bool = False,
     progress: Progress = None,
 ) -> list[str]:
-    """Restores all collections of a snapshot or one, and returns their names. `into` renames it."""
+    """Restores all collections of a snapshot or one, and returns their names. `into` renames it.
+
+    snapshot: an id, or "latest". access: also users, keys and roles. everything: each collection
+    returns to its own database, with its aliases, unless it is restored already. "latest" without a
+    collection implies it.
+    """
+    everything = everything or (snapshot == "latest" and not collection)
     request: Message = {
         "store": os.fspath(store),
         "snapshot": snapshot,
         "collection": collection,
-        "into_database": channel_of(self).settings.database,
+        "into_database": "" if everything else channel_of(self).settings.database,
         "into_collection": into,
         "aliases": aliases,
+        "everything": everything,
+        "access": access,
     }
     restored = await _follow(self, "RestoreSnapshot", request, progress)
+    if (everything or access) and not restored["snapshot"]:
+        raise Internal("the server has restored only collections; upgrade it")
     return [found["collection"] for found in restored["collections"]]
+
+
+async def restore_tenant(
+    self: DatabaseHandle,
+    snapshot: str,
+    collection: str,
+    key: Key,
+    *,
+    store: FilePath = "",
+    into: str | None = None,
+    progress: Progress = None,
+) -> Message:
+    """Upserts a tenant's rows from a snapshot. Returns their number as `rows`."""
+    database = channel_of(self).settings.database or "default"
+    request: Message = {
+        "store": os.fspath(store),
+        "snapshot": snapshot,
+        "collection": collection if "/" in collection else f"{database}/{collection}",
+        "key": str(key),
+        "into_database": database,
+        "into_collection": into,
+    }
+    return dict(await _follow(self, "RestoreTenant", request, progress))
 
 
 async def verify_snapshot(

@@ -41,7 +41,7 @@ async def undo(
         raise InvalidArgument('give either a result that has `positions`, or since="20min"')
     if since is None and not positions:
         return {"restored": 0, "removed": 0, "skipped": 0, "positions": [], "began_us": 0}
-    remote, request = remote_of(self), _moment("since", since)
+    remote, request = remote_of(self), moment_fields("since", since)
     request.update(positions=positions, filter=filter_message(filter, parameters), dry_run=dry_run)
     answer = await _call(remote, "Undo", request, key)
     if remote.channel.settings.consistency == "session":
@@ -52,14 +52,14 @@ async def undo(
 
 async def clone(self: CollectionHandle, into: str, *, at: Moment | None = None) -> Message:
     """Makes the writable copy `into`, of now or of a moment. Returns its `collection` and `rows`."""
-    return await _call(remote_of(self), "CloneCollection", {"into": into, **_moment("at", at)})
+    return await _call(remote_of(self), "CloneCollection", {"into": into, **moment_fields("at", at)})
 
 
 async def undrop(
     self: DatabaseHandle, name: str, *, id: int = 0, into: str = "", at: Moment | None = None
 ) -> Message:
     """Brings back the latest drop of a name, or that with this `id`. That of a column needs `into`."""
-    request: Message = {"dropped": True, "drop_id": id, "into": into, **_moment("at", at)}
+    request: Message = {"dropped": True, "drop_id": id, "into": into, **moment_fields("at", at)}
     return await _call(Remote(channel_of(self), name), "CloneCollection", request)
 
 
@@ -90,7 +90,7 @@ async def _call(remote: Remote, method: str, request: Message, key: Key | None =
     return answer
 
 
-def _moment(name: str, given: Moment | None) -> Message:
+def moment_fields(name: str, given: Moment | None) -> Message:
     try:
         if isinstance(given, str) and (span := re.fullmatch(_SPAN, given.strip().lower())):
             given = timedelta(seconds=float(span[1]) * _UNITS_S[span[2][0]])

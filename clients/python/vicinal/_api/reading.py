@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
 from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 from .._data.encoding import checked_ids, ids_message, key_message
@@ -16,6 +16,7 @@ from .._names import check_keywords, listed
 from .._progress import Meter
 from ..errors import Internal, InvalidArgument
 from ..types import Consistency, FrameOptions, Key, Message, Names, Parameters, Progress
+from .feed import cursor_text
 from .handles import CollectionHandle, remote_of
 from .levels import check_level
 
@@ -111,8 +112,12 @@ async def export(
     *,
     parameters: Parameters | None = None,
     progress: Progress = None,
+    on_cursor: Callable[[str], object] | None = None,
 ) -> AsyncGenerator[Rows, None]:
-    """Yields pages with all columns, as the collection was when the first page was asked for."""
+    """Yields pages with all columns, as the collection was when the first page was asked for.
+
+    on_cursor: called after the last page, with the cursor from which `changes` goes on.
+    """
     remote = remote_of(self)
     channel = remote.channel.for_long_call()
     stream = await channel.call(
@@ -132,6 +137,8 @@ async def export(
         del stream
     if received != head["row_count"]:
         raise Internal(f"an export of {head['row_count']} rows ended after {received}")
+    if on_cursor:
+        on_cursor(cursor_text(head["cursor"]))
 
 
 async def to_pandas(

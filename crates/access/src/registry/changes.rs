@@ -232,7 +232,7 @@ impl Registry {
         }
     }
 
-    fn store(&mut self, record: Record) -> Result<()> {
+    pub(super) fn store(&mut self, record: Record) -> Result<()> {
         let (text, (kind, name)) = (record.encode(), record.kind_and_name());
         let (bytes, max) = (text.len(), limits::ACCESS_RECORD_BYTES_MAX);
         if bytes > max {

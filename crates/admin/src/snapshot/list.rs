@@ -39,6 +39,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
             ("rows", Align::Right),
             ("files", Align::Right),
             ("bytes", Align::Right),
+            ("kind", Align::Left),
             ("label", Align::Left),
         ];
         let mut grid = Grid::new(&columns);
@@ -49,9 +50,10 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     })
 }
 
-fn cells(snapshot: &Snapshot) -> [String; 6] {
+fn cells(snapshot: &Snapshot) -> [String; 7] {
     let of = &snapshot.collections;
     let names: Vec<_> = of.iter().map(|of| shown(&of.database, &of.collection)).collect();
+    let kind = if snapshot.scheduled { "scheduled" } else { "manual" };
     let label = if snapshot.damage.is_empty() { &snapshot.label } else { &snapshot.damage };
     [
         snapshot.id.clone(),
@@ -59,6 +61,7 @@ fn cells(snapshot: &Snapshot) -> [String; 6] {
         output::count(of.iter().map(|of| of.rows).sum()),
         output::count(of.iter().map(|of| of.files).sum()),
         output::bytes(of.iter().map(|of| of.bytes).sum()),
+        [kind, if snapshot.access { ", access" } else { "" }].concat(),
         label.clone(),
     ]
 }
@@ -77,6 +80,8 @@ pub(super) fn json_of(snapshot: &Snapshot) -> Value {
     json!({
         "snapshot": snapshot.id,
         "label": snapshot.label,
+        "scheduled": snapshot.scheduled,
+        "access": snapshot.access,
         "created_us": snapshot.created_us,
         "server_version": snapshot.server_version,
         "collections": collections.collect::<Vec<_>>(),

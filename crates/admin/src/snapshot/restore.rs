@@ -3,13 +3,16 @@
 use super::{Store, follow, plural, shown};
 use crate::cluster::{Patience, lack};
 use serde_json::json;
-use vicinal_client::proto::RestoreSnapshotRequest;
+use vicinal_client::Client;
+use vicinal_client::proto::{RestoreSnapshotRequest, RestoreTenantRequest, RestoredSnapshot};
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
+  vicinal snapshot restore latest --access --wait           a lost cluster
+  vicinal snapshot restore latest -c tickets --key acme     one tenant
   vicinal snapshot restore 20261121T140000Z-1a2b3c4d
   vicinal snapshot restore 20261121T140000Z-1a2b3c4d -c words --into words_before
   vicinal snapshot restore 20261121T140000Z-1a2b3c4d --aliases --json";
@@ -19,7 +22,8 @@ pub(crate) struct Args {
     #[command(flatten)]
     store: Store,
 
-    /// The snapshot's id, as shown by `vicinal snapshot list`.
+    /// The snapshot's id, as shown by `vicinal snapshot list`. Or `latest`: the newest that has the
+    /// collection, or else the newest of all databases, which implies --everything.
     #[arg(value_name = "SNAPSHOT")]
     snapshot: String,
 
@@ -38,6 +42,26 @@ pub(crate) struct Args {
     /// Also restore aliases. An alias that points elsewhere is moved.
     #[arg(long)]
     aliases: bool,
+
+    /// Also restore databases and aliases, and pass over the collections that an earlier run has
+    /// restored from this snapshot.
+    #[arg(long, conflicts_with = "collection")]
+    everything: bool,
+
+    /// Also restore users, keys and roles, to a server that has at most its first admin.
+    #[arg(long, conflicts_with = "collection")]
+    access: bool,
+
+    /// Restore only this tenant: upsert its rows into the collection, which is created if it is missing.
+    #[arg(
+        long = "key",
+        visible_alias = "tenant",
+        requires = "collection",
+        conflicts_with = "aliases",
+        allow_negative_numbers = true,
+        value_name = "VALUE"
+    )]
+    tenant: Option<String>,
 
     /// In a cluster: wait until it is whole, so that the collections have all their copies.
     #[arg(long)]
@@ -62,27 +86,81 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
             into_collection: args.into.clone().unwrap_or_default(),
             aliases: args.aliases,
         };
-        let bar = output::bytes_bar("restoring");
-        let restored = client.restore_snapshot(request, follow(&bar)).await;
-        bar.finish_and_clear();
-        for of in restored? {
-            if args.json {
-                output::json(&json!({
-                    "database": of.database, "collection": of.collection,
-                    "collection_id": of.collection_id, "rows": of.rows, "bytes": of.bytes,
-                }))?;
-                continue;
-            }
-            output::line(format_args!(
-                "restored `{}`: {}, {}",
-                shown(&of.database, &of.collection),
-                plural(of.rows, "row"),
-                output::bytes(of.bytes)
-            ))?;
+        match &args.tenant {
+            Some(key) => restore_tenant(args, &client, request, key).await?,
+            None => restore(args, &client, &request).await?,
         }
         if args.wait {
             args.patience.until(|| client.cluster_status(), |status| lack(status, 0)).await?;
         }
         Ok(())
     })
+}
+
+async fn restore(
+    args: &Args,
+    client: &Client,
+    request: &RestoreSnapshotRequest,
+) -> Result<(), Failure> {
+    let (restore, bar) = (client.restore(request), output::bytes_bar("restoring"));
+    let restore = if args.everything { restore.everything() } else { restore };
+    let restore = if args.access { restore.access() } else { restore };
+    let restored = restore.send(follow(&bar)).await;
+    bar.finish_and_clear();
+    let RestoredSnapshot { collections, snapshot, access, .. } = restored?;
+    if args.snapshot == "latest" {
+        output::note(format_args!("the latest snapshot is {snapshot}"));
+    }
+    for of in collections {
+        if args.json {
+            output::json(&json!({
+                "database": of.database, "collection": of.collection,
+                "collection_id": of.collection_id, "rows": of.rows, "bytes": of.bytes,
+                "snapshot": snapshot, "was_there": of.was_there,
+            }))?;
+            continue;
+        }
+        output::line(format_args!(
+            "{}restored `{}`: {}, {}",
+            if of.was_there { "already " } else { "" },
+            shown(&of.database, &of.collection),
+            plural(of.rows, "row"),
+            output::bytes(of.bytes)
+        ))?;
+    }
+    if let Some(it) = access {
+        let counts = [(it.users, "user"), (it.keys, "key"), (it.roles, "role")];
+        let counts = counts.map(|(count, noun)| plural(count.into(), noun));
+        output::note(format_args!("restored {}", counts.join(", ")));
+        for name in it.left_out {
+            output::note(format_args!("left out {name}, which would replace this server's admin"));
+        }
+    }
+    Ok(())
+}
+
+async fn restore_tenant(
+    args: &Args,
+    client: &Client,
+    of: RestoreSnapshotRequest,
+    key: &str,
+) -> Result<(), Failure> {
+    let (mut request, bar) = (RestoreTenantRequest::default(), output::bytes_bar("restoring"));
+    (request.store, request.snapshot) = (of.store, of.snapshot);
+    (request.collection, request.key) = (of.collection, key.to_owned());
+    (request.into_database, request.into_collection) = (of.into_database, of.into_collection);
+    let restored = client.restore_tenant(request, follow(&bar)).await;
+    bar.finish_and_clear();
+    let of = restored?;
+    if args.json {
+        return output::json(&json!({
+            "database": of.database, "collection": of.collection, "rows": of.rows,
+            "snapshot": of.snapshot, "left_out": of.left_out,
+        }));
+    }
+    let (rows, name) = (plural(of.rows, "row"), shown(&of.database, &of.collection));
+    for column in &of.left_out {
+        output::note(format_args!("left out the column `{column}`, which `{name}` does not have"));
+    }
+    output::line(format_args!("restored {rows} of tenant {key} to `{name}`, from {}", of.snapshot))
 }

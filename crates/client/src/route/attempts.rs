@@ -100,12 +100,12 @@ impl<'a> Attempts<'a> {
     fn begin(&self) -> Step {
         self.nodes.survey(self.routed(), ROUTE_AGE_MAX);
         if let Err(error) = self.nodes.check_one_cluster() {
-            return Step::Fail(Failed { error, retry_after: None });
+            return Step::Fail(error.into());
         }
         let node = self.untried(Node::is_up).or_else(|| self.untried(|_| true));
         let none_is_left = || {
             let reason = "no address leads to this client's cluster any more; check the addresses, and connect again";
-            Step::Fail(Failed { error: Error::Invalid(reason.to_owned()), retry_after: None })
+            Step::Fail(Error::Invalid(reason.to_owned()).into())
         };
         node.map_or_else(none_is_left, Step::Send)
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::metadata::MetadataMap;
 
 /// The header with a cluster's id. A server refuses a request that names another one than its own.
-pub(super) const CLUSTER_HEADER: &str = "vicinal-cluster";
+pub(crate) const CLUSTER_HEADER: &str = "vicinal-cluster";
 
 const HAS_PEERS_HEADER: &str = "vicinal-has-peers";
 

@@ -76,7 +76,7 @@ impl Vectors {
         self.bytes.len().checked_div(self.lists.as_ref()?.vector_count())
     }
 
-    fn list_bytes(&self, row: usize) -> Option<&[u8]> {
+    pub(super) fn list_bytes(&self, row: usize) -> Option<&[u8]> {
         let (lists, width) = (self.lists.as_ref()?, self.listed_bytes().unwrap_or(0));
         let end = *lists.ends.get(row)?;
         self.bytes.get((end - lists.counts[row] as usize) * width..end * width)

@@ -2,7 +2,7 @@
 
 mod flat;
 
-use super::Value;
+use super::{Value, pick};
 use crate::{proto, unfrozen};
 use flat::Flat;
 
@@ -89,6 +89,23 @@ impl Scalars {
                 Some(Value::Array((first..end).filter_map(item).collect()))
             }
         }
+    }
+
+    pub(super) fn take(&self, places: &[u32]) -> Self {
+        let kind = match &self.kind {
+            Kind::Single(values) => Kind::Single(values.take(places)),
+            Kind::Array { ends, items } => {
+                let mut taken = Vec::new();
+                let ends = Vec::from_iter(places.iter().map(|at| *at as usize).map(|row| {
+                    let own = row.checked_sub(1).map_or(0, |before| ends[before])..ends[row];
+                    taken.extend(own.map(|at| u32::try_from(at).expect("fewer than 2^32 items")));
+                    taken.len()
+                }));
+                Kind::Array { ends, items: items.as_ref().map(|items| items.take(&taken)) }
+            }
+        };
+        let nulls = Some(pick(&self.nulls, places)).filter(|nulls| nulls.contains(&true));
+        Self { kind, nulls: nulls.unwrap_or_default() }
     }
 
     pub(super) fn bytes(&self) -> usize {

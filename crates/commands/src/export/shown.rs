@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use vicinal_terminal::output::harmless;
 
 /// Passes text on. For a terminal it spells out what that would act on.
-pub(super) struct Shown<W> {
+pub(crate) struct Shown<W> {
     out: W,
     is_terminal: bool,
     /// The start of a character whose end has not come yet.
@@ -12,7 +12,7 @@ pub(super) struct Shown<W> {
 }
 
 impl<W> Shown<W> {
-    pub(super) fn new(out: W, is_terminal: bool) -> Self {
+    pub(crate) fn new(out: W, is_terminal: bool) -> Self {
         Self { out, is_terminal, open: Vec::new() }
     }
 }

@@ -30,12 +30,8 @@ pub(super) struct TextFile<W: Write> {
 
 impl<W: Write> TextFile<W> {
     pub(super) fn new(out: W, export: &Export, syntax: Syntax) -> io::Result<Self> {
-        let spec = export.spec();
-        let scalars = spec.columns.iter().map(|column| column.name.clone());
-        let dense = spec.vectors.iter().map(|column| column.name.clone());
-        let sparse = export.sparse().iter().map(|column| column.name.clone());
-        let multi = export.multi().iter().map(|column| column.name.clone());
-        let names: Vec<_> = scalars.chain(dense).chain(sparse).chain(multi).collect();
+        let names =
+            Vec::from_iter(export.declaration().column_names().into_iter().map(String::from));
         let mut out = BufWriter::with_capacity(1 << 20, out);
         match syntax {
             Syntax::Csv => writeln!(out, "id,{}", names.join(","))?,
@@ -48,23 +44,13 @@ impl<W: Write> TextFile<W> {
     pub(super) fn write(&mut self, rows: &Rows) -> io::Result<()> {
         let mut document = String::new();
         for row in 0..rows.len() {
-            let id = match rows.ids() {
-                Ids::Int(ids) => Value::Int(ids[row]),
-                Ids::Str(ids) => Value::Text(&ids[row]),
-            };
             if self.syntax == Syntax::JsonLines {
-                self.out.write_all(b"{\"id\":")?;
-                write_json(&mut self.out, &id)?;
-                for name in &self.names {
-                    write!(self.out, ",\"{name}\":")?;
-                    write_json(&mut self.out, &value_of((rows, row), name, &mut document)?)?;
-                }
-                self.out.write_all(b"}")?;
+                write_object(&mut self.out, rows, row, &self.names)?;
             } else {
-                self.write_field(&id)?;
+                self.write_field(&id_of(rows, row))?;
                 for at in 0..self.names.len() {
                     self.out.write_all(b",")?;
-                    self.write_field(&value_of((rows, row), &self.names[at], &mut document)?)?;
+                    self.write_field(&value_of(rows, row, &self.names[at], &mut document)?)?;
                 }
             }
             self.out.write_all(b"\n")?;
@@ -103,10 +89,34 @@ impl<W: Write> TextFile<W> {
     }
 }
 
+/// Writes a row as JSON, with its id and these columns.
+pub(crate) fn write_object(
+    out: &mut impl Write,
+    rows: &Rows,
+    row: usize,
+    names: &[String],
+) -> io::Result<()> {
+    out.write_all(b"{\"id\":")?;
+    write_json(out, &id_of(rows, row))?;
+    for name in names {
+        write!(out, ",\"{name}\":")?;
+        write_json(out, &value_of(rows, row, name, &mut String::new())?)?;
+    }
+    out.write_all(b"}")
+}
+
+fn id_of(rows: &Rows, row: usize) -> Value<'_> {
+    match rows.ids() {
+        Ids::Int(ids) => Value::Int(ids[row]),
+        Ids::Str(ids) => Value::Text(&ids[row]),
+    }
+}
+
 /// The value of a row. Vectors of bytes become whole numbers, and binary vectors their bytes.
 /// A sparse vector becomes JSON, which `document` holds.
 fn value_of<'a>(
-    (rows, row): (&'a Rows, usize),
+    rows: &'a Rows,
+    row: usize,
     name: &str,
     document: &'a mut String,
 ) -> io::Result<Value<'a>> {

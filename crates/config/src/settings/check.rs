@@ -108,6 +108,9 @@ impl Config {
             let reason = "is empty; name the directory for the data".to_owned();
             return Err(ConfigError::Value { key: "storage.directory", reason });
         }
+        within("snapshots.every_s", self.snapshots.every_s, &(0..=366 * 86_400))?;
+        // Every backup reads the manifests of all others.
+        within("snapshots.keep.last", self.snapshots.keep.last, &(1..=10_000))?;
         let rate = self.snapshots.bytes_per_second;
         if rate > 0 {
             within("snapshots.bytes_per_second", rate, &(65_536..=u64::MAX))?;

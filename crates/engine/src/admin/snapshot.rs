@@ -6,23 +6,27 @@
 
 mod replicas;
 mod restore;
+mod tenant;
 
 pub(crate) use restore::is_refusal;
 pub use restore::{RestoreAs, StagedFile, Staging};
+pub use tenant::TenantRestore;
 
 use crate::catalogue::LiveCollection;
 use crate::catalogue::{Member, declaration};
 use crate::handle::CollectionHandle;
+use crate::reads::feed_cursor::FeedCursor;
 use crate::request::notes::CatalogueNotes;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use replicas::RemoteFile;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use vicinal_shard::document::{CLUSTER, FAR, Feature, LONG_TEXTS};
+use vicinal_shard::{FeedMark, document, take_splits};
 use vicinal_shard::{
     PinnedShard, is_of_far_segments, is_of_long_texts, is_of_replicas, packs_of_state,
 };
-use vicinal_shard::{document, take_splits};
 use vicinal_storage::SectionFile;
 use vicinal_tier::{Hold, StoredPack, Tiers};
 use vicinal_types::{Cancel, CollectionSpec, Error, Result, SlotRange};
@@ -42,6 +46,9 @@ pub struct SnapshotCollection {
     /// The number that it shares with its clones, by which an erasure finds it under any name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub family: Option<vicinal_types::CollectionId>,
+    /// In Base64.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    cursor: String,
     schema_version: u32,
     next_column: u32,
     #[serde(default, skip_serializing_if = "CatalogueNotes::is_unset")]
@@ -115,6 +122,11 @@ impl ShardPin {
 }
 
 impl SnapshotCollection {
+    /// The original's feed goes on from exactly its rows with this. Empty if it has none.
+    pub fn cursor(&self) -> Vec<u8> {
+        BASE64_STANDARD.decode(&self.cursor).unwrap_or_default()
+    }
+
     /// The notes that it had.
     pub fn notes(&self) -> &CatalogueNotes {
         &self.notes
@@ -271,6 +283,8 @@ impl CollectionHandle {
             shards.push(SnapshotShard { slots: pin.slots, state: pin.state });
             files.extend(pin.files);
         }
+        let marks = shards.iter().map(|of| Ok((of.slots, FeedMark::of_state(&of.state)?)));
+        let marks = marks.collect::<Result<_>>()?;
         let only = shards.pop_if(|shard| shard.slots == SlotRange::ALL);
         // Read the declaration after the files, so that it knows every column of their rows.
         let catalogue = self.engine.catalogue();
@@ -280,7 +294,10 @@ impl CollectionHandle {
         let shard_count = u32::try_from(live.places().len()).expect("shards are few");
         // It keeps the name that it was asked for by, even if it was renamed meanwhile.
         let spec = CollectionSpec { name: self.spec.name.clone(), shards: shard_count, ..spec };
+        let cursor =
+            FeedCursor::new(&self.engine, (live.info.id, schema_version, &spec.schema), marks);
         let collection = SnapshotCollection {
+            cursor: BASE64_STANDARD.encode(cursor.encode()),
             aliases: catalogue.names().aliases_of(live.info.id),
             family: Some(entry.family(live.info.id)),
             rows,

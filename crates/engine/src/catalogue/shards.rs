@@ -337,6 +337,7 @@ impl Shards {
 fn append(all: &mut View, member: &Member, view: &View) -> Result<()> {
     let (group, view) = (member.group, member.check_splits(view)?);
     all.number += view.number;
+    all.ends.extend_from_slice(&view.ends);
     all.segments.extend_from_slice(&view.segments);
     all.damaged.extend(view.damaged.iter().map(|reason| format!("shard {group}: {reason}")));
     Ok(())

@@ -20,6 +20,9 @@ pub(crate) const BY_ID: u8 = 4;
 /// First byte of a cursor over rows in the order of their scores for a text or a sparse vector.
 pub(crate) const BY_KEYS: u8 = 5;
 
+/// First byte of a cursor of the feed, which has no name.
+pub(crate) const BY_CHANGE: u8 = 6;
+
 /// The first byte of a name with a key.
 const KEYED: u8 = 2;
 

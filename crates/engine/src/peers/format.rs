@@ -102,17 +102,25 @@ pub(crate) struct Failure {
     kind: ErrorKind,
     message: String,
     retry_after: Option<Duration>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    earliest_micros: Option<u64>,
 }
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        Self { kind: error.kind(), message: error.to_string(), retry_after: error.retry_hint() }
+        Self {
+            kind: error.kind(),
+            message: error.to_string(),
+            retry_after: error.retry_hint(),
+            earliest_micros: error.earliest_micros(),
+        }
     }
 }
 
 impl From<Failure> for Error {
-    fn from(Failure { kind, message, retry_after }: Failure) -> Self {
-        retry_after.into_iter().fold(Self::new(kind, message), Self::retry_after)
+    fn from(Failure { kind, message, retry_after, earliest_micros }: Failure) -> Self {
+        let error = retry_after.into_iter().fold(Self::new(kind, message), Self::retry_after);
+        earliest_micros.into_iter().fold(error, Self::reaching_back_to)
     }
 }
 

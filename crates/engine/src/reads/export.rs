@@ -4,9 +4,11 @@ use crate::catalogue::Moments;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::reads::Reading;
+use crate::reads::feed_cursor::FeedCursor;
 use crate::request::{Collection, Count, Done};
 use std::sync::Arc;
 use vicinal_segment::{AnswerMemory, AnswerRoom, FarColumns, Passing, Wanted, fetch, source};
+use vicinal_shard::FeedMark;
 use vicinal_tier::Caching;
 use vicinal_types::{Cancel, Result, RowBatch, limits};
 
@@ -22,6 +24,8 @@ pub struct Export {
     reading: Reading,
     /// The rows to export, for each segment of the view.
     passing: Arc<[Passing]>,
+    /// The feed goes on from exactly these rows with it. It has no shard if that cannot be promised.
+    pub cursor: FeedCursor,
 }
 
 /// Where a page begins. The default is the start.
@@ -50,16 +54,35 @@ impl CollectionHandle {
             Ok(reading) => reading,
             Err(error) => return done(Err(error)),
         };
-        let engine = self.engine.clone();
+        let (engine, cursor) = (self.engine.clone(), self.cursor_behind(&reading));
         self.engine.read(reading, 0, cancel, done, move |reading, cancel| {
             let passing =
                 reading.view.segments.iter().map(|segment| reading.passing(segment, cancel));
             Ok(Export {
                 engine,
+                cursor,
                 passing: passing.collect::<Result<_>>()?,
                 reading: reading.without_filter(),
             })
         });
+    }
+
+    fn cursor_behind(&self, reading: &Reading) -> FeedCursor {
+        let (info, is_exact) =
+            (&reading.live.info, reading.view.damaged.is_empty() && !reading.lacks_columns());
+        let marks =
+            reading.live.shards.members().iter().filter(|_| is_exact).filter_map(|member| {
+                let end = reading.view.ends.iter().find(|of| of.shard == member.group)?;
+                Some((
+                    member.slots,
+                    FeedMark { index: end.index, micros: end.written_micros, row: None },
+                ))
+            });
+        FeedCursor::new(
+            &self.engine,
+            (info.id, info.schema_version, &info.spec.schema),
+            marks.collect(),
+        )
     }
 
     /// A reading whose declaration and shards are of the same moment.

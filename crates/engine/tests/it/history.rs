@@ -8,7 +8,10 @@ use crate::fixture::*;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_engine::{CollectionHandle, Engine, EngineOptions, EngineThread, Slip, Undo, Write};
+use vicinal_engine::{
+    Changes, ChangesPage, CollectionHandle, Engine, EngineOptions, EngineThread, FeedCursor,
+    FeedStart, Slip, Undo, Write,
+};
 use vicinal_storage::{Disk, ManifestStore, SimDisk};
 use vicinal_types::{Cancel, Clock, Metric, Result, TestClock};
 
@@ -230,4 +233,34 @@ fn a_new_replica_gets_the_past_and_an_erasure_needs_every_node() {
     rig.start(1);
     until("it is erased", || erase().is_ok());
     (1..=3).for_each(|node| assert_eq!(files_with(rig.disk(node), b"word 17.0"), [""; 0]));
+}
+
+fn page_after(engine: &Engine, start: FeedStart) -> Result<ChangesPage> {
+    let asked = Changes { start, filter: None, columns: Vec::new(), bytes_max: 1 << 20 };
+    crate::blocking::wait_for(|done| points(engine).changes(asked, Cancel::never(), done))
+}
+
+#[test]
+fn a_cursor_of_lost_writes_is_refused_and_that_of_a_snapshot_goes_on() {
+    let (disk, engine) = engine();
+    insert(&engine, &range(0..5), 0).expect("rows");
+    let pinned = points(&engine).pin(&Cancel::never()).expect("a snapshot").collection;
+    let of_snapshot = FeedStart::After(FeedCursor::decode(&pinned.cursor()).expect("a cursor"));
+    let survivor = disk.fork(2);
+    (0..3).for_each(|id| drop(delete(&engine, &[id]).expect("a delete")));
+    let lost = FeedStart::After(page_after(&engine, FeedStart::Now).expect("a cursor").cursor);
+    let engine = open(&survivor).expect("an earlier state");
+    for count in 1..6 {
+        upsert(&engine, &[9], 0).expect("a row");
+        (count > 3).then(|| flush(&engine));
+        refused(page_after(&engine, lost.clone()), "of another history");
+        assert_eq!(page_after(&engine, of_snapshot.clone()).expect("a page").changes.len(), count);
+    }
+    let word = points(&engine).spec.schema.column("word").expect("it is there").clone();
+    engine.drop_column("", NAME, "word", None).expect("a column");
+    engine.add_column("", NAME, word, None).expect("its name again");
+    assert_eq!(
+        page_after(&engine, of_snapshot).expect("a page").added_columns,
+        Some(vec!["word".to_owned()])
+    );
 }

@@ -55,7 +55,7 @@ pub(crate) fn integer(value: &RawValue) -> Result<i64, String> {
         .ok_or_else(|| format!("{} is no 64-bit integer", shown(text)))
 }
 
-fn timestamp(value: &RawValue) -> Result<i64, String> {
+pub(crate) fn timestamp(value: &RawValue) -> Result<i64, String> {
     let wrong = || format!("{} is no timestamp, {}", shown(value.get()), moment::WRITTEN);
     if let Ok(number) = integer(value) {
         return moment::from_number(number).ok_or_else(wrong);

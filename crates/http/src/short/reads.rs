@@ -81,6 +81,8 @@ pub(super) enum Line<'a> {
         /// How many rows follow.
         count: u64,
         types: Types,
+        /// Where `changes` goes on from exactly these rows.
+        cursor: Option<String>,
         #[serde(flatten)]
         extent: Extent,
     },
@@ -199,11 +201,12 @@ pub(super) async fn export(
     let answers: Answers<v1::ExportResponse> = asked.send(request).await?;
     let schema = asked.schema().await?;
     let line = move |answer: Result<v1::ExportResponse>| {
-        let v1::ExportResponse { row_count, missing_rows, read_at, rows, .. } = answer?;
+        let v1::ExportResponse { row_count, missing_rows, read_at, rows, cursor, .. } = answer?;
         let Some(rows) = rows else {
             let (types, extent) =
                 (types_of(&schema, |_| true), Extent::new(missing_rows, &read_at));
-            return Ok(to_json(&Line::First { count: row_count, types, extent }));
+            let cursor = next_of(&cursor);
+            return Ok(to_json(&Line::First { count: row_count, types, cursor, extent }));
         };
         let table = Table::new(&schema, rows.ids.as_ref(), &rows.columns, encoded.get());
         Ok(aside(rows.encoded_len(), || to_json(&Line::Page { rows: table.rows() })))

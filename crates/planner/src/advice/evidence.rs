@@ -104,6 +104,10 @@ pub struct NodeSigns {
     pub certificates: Vec<(&'static str, i64)>,
     /// The seconds since the last snapshot, or since the start if there is none.
     pub unsaved_s: Option<u64>,
+    /// The seconds between backups; 0 without a schedule.
+    pub backup_interval_s: u64,
+    /// Why the last attempt at a backup failed.
+    pub backup_failure: Option<String>,
     /// The RPCs of the requests that work on behind their deadlines, and for how long, ascending.
     pub overdue: Vec<(&'static str, std::time::Duration)>,
     /// Why the collector last refused traces.

@@ -28,6 +28,8 @@ pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
         backlog,
         syncs,
         snapshots,
+        failed_backup,
+        late_backup,
         traces,
         level,
         elections,
@@ -317,16 +319,41 @@ fn certificates(evidence: &Evidence) -> impl Iterator<Item = Finding> {
 }
 
 fn snapshots(evidence: &Evidence) -> Option<Finding> {
-    let hours = evidence.node.unsaved_s? / 3_600;
+    let hours = evidence.node.unsaved_s.filter(|_| evidence.node.backup_interval_s == 0)? / 3_600;
     let sign = format!("The store of snapshots has none of the last {hours} hours.");
-    let cause = "Nothing takes snapshots by itself, and a wrong delete reaches every replica.";
+    let cause = "This node has no schedule of backups.";
     (hours >= 26 && evidence.collections.iter().any(|it| it.rows > 0)).then(|| Finding {
         figures: vec![("age_h", hours as f64)],
         ..plain(
             "old_snapshot",
             Priority::Later,
-            [&sign, cause, "Take one every day.", "vicinal snapshot create"],
+            [
+                &sign,
+                cause,
+                "Take one now, and set `snapshots.every_s` on one node.",
+                "vicinal snapshot create",
+            ],
         )
+    })
+}
+
+fn failed_backup(evidence: &Evidence) -> Option<Finding> {
+    let cause = format!("The reason: {}.", evidence.node.backup_failure.as_ref()?);
+    let advice = "Remove the cause. It is tried again within five minutes.";
+    let texts = ["The last attempt at a backup failed.", &cause, advice, "vicinal snapshot list"];
+    Some(plain("backup_failed", Priority::Felt, texts))
+}
+
+fn late_backup(evidence: &Evidence) -> Option<Finding> {
+    let (age_s, interval_s) = (evidence.node.unsaved_s?, evidence.node.backup_interval_s);
+    let sign =
+        format!("There is no backup of the last {age_s} s, and one is due every {interval_s} s.");
+    let cause = "Backups fail or take too long, or the node that takes them is away.";
+    let advice = "Check that node's log, the store and `snapshots.bytes_per_second`.";
+    // The alert VicinalBackupLate has the same bound.
+    (interval_s > 0 && age_s > 2 * interval_s + 900).then(|| Finding {
+        figures: vec![("age_s", age_s as f64)],
+        ..plain("backup_late", Priority::Felt, [&sign, cause, advice, "vicinal snapshot list"])
     })
 }
 

@@ -4,9 +4,11 @@ mod access;
 mod aggregates;
 #[cfg(feature = "jemalloc")]
 mod allocations;
+mod backups;
 mod catalogue;
 mod cluster;
 mod door;
+mod feed;
 mod filters;
 mod health;
 mod json;

@@ -12,7 +12,7 @@ pub(crate) fn key(key: i64) -> Option<v1::Value> {
     Some(v1::Value { kind: Some(v1::value::Kind::IntValue(key)) })
 }
 
-fn keys(keys: Option<v1::ColumnValues>) -> Vec<i64> {
+pub(crate) fn keys(keys: Option<v1::ColumnValues>) -> Vec<i64> {
     match keys.and_then(|keys| keys.values) {
         Some(Values::Ints(ints)) => ints.values,
         other => panic!("{other:?} are no keys"),

@@ -1,12 +1,20 @@
-//! Moments, undos, and what the past has.
+//! Moments, undos, the feed, and what the past has.
 
-use super::{filter_in, key_in, positions_out};
+use super::{
+    columns_in, filter_in, key_in, keys_out, positions_out, repeat_declaration, rows_out, spec_out,
+};
 use vicinal_api::v1;
-use vicinal_engine::{Collection, History, KeptDrop, PastWrite, Slip, Undo, VerifiedReplica};
-use vicinal_types::{Error, GroupId, Result};
+use vicinal_engine::{
+    Changed, Changes, ChangesPage, Collection, FeedCursor, FeedStart, History, KeptDrop, PastWrite,
+    RowChange, RowFilter, Slip, Undo, VerifiedReplica,
+};
+use vicinal_types::{Error, GroupId, Result, RowBatch};
 
 /// The positions of one undo. Each shard is sent its own.
 const POSITIONS_MAX: usize = 65_536;
+
+/// Most gRPC libraries take 4 MiB. A quarter is left for null flags, the cursor and the declaration.
+pub(crate) const FEED_PAGE_BYTES_MAX: usize = 3 << 20;
 
 /// A moment before 1973 was meant in seconds or milliseconds, and would take back everything.
 const MOMENT_MICROS_MIN: u64 = 100_000_000_000_000;
@@ -54,12 +62,78 @@ pub(crate) fn undo_in(
             )));
         }
     };
-    let tenant = request.key.map(|key| collection.filter_of_tenant(&key_in(key)?)).transpose()?;
-    let filter = match (tenant, request.filter.map(filter_in).transpose()?) {
+    let filter = rows_in(collection, request.key, request.filter)?;
+    Ok(Undo { slip, filter, dry_run: request.dry_run })
+}
+
+/// One filter for a tenant and a filter.
+fn rows_in(
+    collection: &Collection,
+    key: Option<v1::Value>,
+    filter: Option<v1::Filter>,
+) -> Result<Option<RowFilter>> {
+    let tenant = key.map(|key| collection.filter_of_tenant(&key_in(key)?)).transpose()?;
+    Ok(match (tenant, filter.map(filter_in).transpose()?) {
         (Some(tenant), Some(filter)) => Some(tenant.and(&filter)?),
         (tenant, filter) => tenant.or(filter),
+    })
+}
+
+/// The node that takes the request has put its moment into `since_us`.
+pub(crate) fn changes_in(
+    request: v1::ChangesRequest,
+    collection: &Collection,
+    message_bytes: usize,
+) -> Result<Changes> {
+    let start = match (&request.cursor[..], request.since_us) {
+        ([], None) => FeedStart::Now,
+        ([], Some(since)) => FeedStart::Since(since.unsigned_abs()),
+        (cursor, None) => FeedStart::After(FeedCursor::decode(cursor)?),
+        (_, Some(_)) => {
+            return Err(Error::invalid("a feed begins at a cursor or at a moment; leave out one"));
+        }
     };
-    Ok(Undo { slip, filter, dry_run: request.dry_run })
+    Ok(Changes {
+        start,
+        filter: rows_in(collection, request.key, request.filter)?,
+        columns: columns_in(request.columns)?,
+        bytes_max: FEED_PAGE_BYTES_MAX.min(message_bytes / 4 * 3),
+    })
+}
+
+pub(crate) fn changes_out(page: ChangesPage) -> Result<v1::ChangesResponse> {
+    let collection = &page.collection;
+    let change_out = |RowChange { position: (shard, index), micros, what }| {
+        let what = match what {
+            Changed::Written(rows) => v1::row_change::What::Written(rows_out(collection, rows)?),
+            Changed::Deleted(ids, keys) => {
+                let rows = RowBatch {
+                    ids,
+                    vectors: Vec::new(),
+                    null_vectors: Vec::new(),
+                    scalars: Vec::new(),
+                };
+                let (ids, keys) = (rows_out(collection, rows)?.ids, keys_out(collection, keys));
+                v1::row_change::What::Deleted(v1::DeletedRows { ids, keys })
+            }
+        };
+        let position = Some(v1::Position { shard: shard.0, index });
+        Ok(v1::RowChange { position, time_us: micros_out(micros), what: Some(what) })
+    };
+    let declaration = page.added_columns.is_some().then(|| {
+        let mut head =
+            v1::ExportResponse { spec: Some(spec_out(&collection.spec)), ..Default::default() };
+        repeat_declaration!(head);
+        head
+    });
+    Ok(v1::ChangesResponse {
+        changes: page.changes.into_iter().map(change_out).collect::<Result<_>>()?,
+        cursor: page.cursor.encode(),
+        is_caught_up: page.is_caught_up,
+        declaration,
+        time_us: 0,
+        added_columns: page.added_columns.unwrap_or_default(),
+    })
 }
 
 pub(crate) fn micros_out(micros: u64) -> i64 {

@@ -3,14 +3,15 @@
 use vicinal_api::v1;
 use vicinal_engine::RestoreAs;
 use vicinal_snapshots::{
-    Create, Created, Damaged, Deleted, Job, Listed, Manifest, Restore, Restored, Verified,
+    Create, Created, Damaged, Deleted, Extent, Job, LATEST, Listed, Manifest, Restore, Restored,
+    Verified,
 };
 use vicinal_types::{Error, Result};
 
 /// Parses a request to create a snapshot.
 pub(crate) fn create_snapshot_in(request: v1::CreateSnapshotRequest) -> Create {
     let v1::CreateSnapshotRequest { store, database, collections, label } = request;
-    Create { store, databases: vec![database], collections, label }
+    Create { store, databases: vec![database], collections, label, extent: Extent::Part }
 }
 
 /// Parses a request to restore a snapshot.
@@ -29,7 +30,14 @@ pub(crate) fn restore_snapshot_in(request: v1::RestoreSnapshotRequest) -> Result
         ));
     }
     let v1::RestoreSnapshotRequest { store, snapshot, collection, aliases, .. } = request;
-    Ok(Restore { store, snapshot, collection: named(collection), to, aliases })
+    if !collection.is_empty() && (request.everything || request.access) {
+        return Err(Error::invalid(
+            "`everything` and `access` go with a whole snapshot; name no collection",
+        ));
+    }
+    let everything = request.everything || snapshot == LATEST && collection.is_empty();
+    let (collection, aliases) = (named(collection), aliases || everything);
+    Ok(Restore { store, snapshot, collection, to, aliases, everything })
 }
 
 /// Converts a job's progress.
@@ -45,7 +53,7 @@ pub(crate) fn progress_out(job: &Job) -> v1::SnapshotProgress {
 
 /// A snapshot that was taken.
 pub(crate) fn created_out(created: Created) -> v1::Snapshot {
-    let Created { manifest, written_files, written_bytes } = created;
+    let Created { manifest, written_files, written_bytes, .. } = created;
     v1::Snapshot { written_files, written_bytes, ..snapshot_out(manifest) }
 }
 
@@ -61,12 +69,12 @@ pub(crate) fn listed_out(listed: Vec<Listed>) -> v1::ListSnapshotsResponse {
 }
 
 /// Converts the list of restored collections.
-pub(crate) fn restored_out(restored: Vec<Restored>) -> v1::RestoredSnapshot {
+pub(crate) fn restored_out(restored: Vec<Restored>) -> Vec<v1::RestoredCollection> {
     let out = |restored| {
-        let Restored { id, database, collection, rows, bytes } = restored;
-        v1::RestoredCollection { database, collection, collection_id: id.0, rows, bytes }
+        let Restored { id, database, collection, rows, bytes, was_there } = restored;
+        v1::RestoredCollection { database, collection, collection_id: id.0, rows, bytes, was_there }
     };
-    v1::RestoredSnapshot { collections: restored.into_iter().map(out).collect() }
+    restored.into_iter().map(out).collect()
 }
 
 /// Converts the result of a verification.
@@ -88,6 +96,7 @@ fn snapshot_out(manifest: Manifest) -> v1::Snapshot {
     let collection_out = |stored: vicinal_snapshots::ManifestCollection| v1::SnapshotCollection {
         files: stored.files.len() as u64,
         bytes: stored.bytes(),
+        cursor: stored.collection.cursor(),
         database: stored.collection.database,
         collection: stored.collection.spec.name,
         rows: stored.collection.rows,
@@ -96,6 +105,8 @@ fn snapshot_out(manifest: Manifest) -> v1::Snapshot {
     };
     v1::Snapshot {
         id: manifest.id.to_string(),
+        scheduled: manifest.scheduled().is_some(),
+        access: manifest.access().is_some(),
         label: manifest.label,
         created_us: i64::try_from(manifest.created_us).unwrap_or(i64::MAX),
         server_version: manifest.server_version,

@@ -133,7 +133,11 @@ impl Service {
         let monitor = Arc::clone(&self.monitor);
         let evidence = tokio::task::spawn_blocking(move || monitor.evidence(span_s as usize)).await;
         let mut evidence = evidence.map_err(|error| shutting_down().caused_by(error))?;
-        if evidence.collections.iter().any(|signs| signs.rows > 0) {
+        if let Some(backups) = self.snapshots.backups() {
+            evidence.node.unsaved_s = Some(backups.age_s);
+            evidence.node.backup_interval_s = backups.interval_s;
+            evidence.node.backup_failure = backups.failure;
+        } else if evidence.collections.iter().any(|signs| signs.rows > 0) {
             evidence.node.unsaved_s = self.unsaved_s().await;
         }
         Ok((examine(&evidence), evidence.load()))

@@ -49,6 +49,7 @@ impl Service {
         }
         self.monitor.scrape(&mut scrape);
         self.doctor.scrape(&mut scrape);
+        self.scrape_backups(&mut scrape);
         process(&mut scrape, process::memory()?);
         for (name, bytes) in &stats.memory {
             scrape.count("vicinal_memory_bytes", &[("component", name)], *bytes);

@@ -24,7 +24,7 @@ impl Service {
     pub async fn keep_watch(self: Arc<Self>) {
         let (monitor, profiles) =
             (Arc::clone(&self.monitor).run(), Arc::clone(&self).keep_profiles());
-        tokio::join!(monitor, profiles, self.keep_examining());
+        tokio::join!(monitor, profiles, Arc::clone(&self).keep_backups(), self.keep_examining());
     }
 
     /// Sends the traces that wait, when the last request has ended.

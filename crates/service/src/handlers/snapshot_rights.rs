@@ -3,8 +3,8 @@
 use super::Service;
 use vicinal_access::{Object, Right};
 use vicinal_gate::Call;
-use vicinal_snapshots::{Create, Listed, ManifestCollection, Restore};
-use vicinal_types::{Error, Result};
+use vicinal_snapshots::{Create, Extent, LATEST, Listed, ManifestCollection, Restore};
+use vicinal_types::{Error, ErrorKind, Result};
 
 /// No database can have this name.
 const ALL_DATABASES: &str = "*";
@@ -38,6 +38,11 @@ impl Service {
             self.router.try_to_catch_up(call).await?;
             let all = self.local.engine.databases().into_iter().map(|it| it.name.clone());
             wanted.databases = all.filter(|name| call.may(Object::Database(name))).collect();
+            if call.has(Right::Admin, Object::Everything) {
+                wanted.extent = Extent::Cluster;
+            } else if call.may(Object::Everything) {
+                wanted.extent = Extent::Databases;
+            }
             let is_allowed = !wanted.databases.is_empty();
             return if is_allowed { Ok(()) } else { call.require(Object::Everything) };
         }
@@ -66,10 +71,36 @@ impl Service {
         }
     }
 
+    /// A backup, and a snapshot with users, belong to the admins.
+    pub(super) async fn check_delete(&self, call: &Call, stored: Stored<'_>) -> Result<()> {
+        let Stored { store, snapshot } = stored;
+        self.check_snapshot(call, stored).await?;
+        match self.snapshots.manifest(store, snapshot).await {
+            Ok(it) if it.access().is_some() || it.scheduled().is_some() => {
+                call.require_right(Right::Admin, Object::Everything)
+            }
+            Err(error) if ![ErrorKind::Corrupt, ErrorKind::Invalid].contains(&error.kind()) => {
+                Err(error)
+            }
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
     /// One collection needs manage on its old and new names. A whole snapshot needs admin on the
-    /// old and new databases.
-    pub(super) async fn check_restore(&self, call: &Call, wanted: &Restore) -> Result<()> {
+    /// old and new databases. This also replaces `latest` by an id.
+    pub(super) async fn check_restore(&self, call: &Call, wanted: &mut Restore) -> Result<()> {
         self.check_store(call, &wanted.store)?;
+        if wanted.everything {
+            call.require_right(Right::Admin, Object::Everything)?;
+        }
+        if wanted.snapshot == LATEST {
+            let found = self.snapshots.latest(wanted).await;
+            if found.as_ref().is_err_and(|error| error.kind() != ErrorKind::Unavailable) {
+                // The error tells whether snapshots have this name.
+                call.require(Object::Everything)?;
+            }
+            wanted.snapshot = found?;
+        }
         call.note("snapshot", &wanted.snapshot);
         if call.has(Right::Admin, Object::Everything) {
             return Ok(());

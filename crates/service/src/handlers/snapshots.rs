@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio_stream::wrappers::ReceiverStream;
+use vicinal_access::{Object, Registry, RestoredAccess, Right};
 use vicinal_api::v1;
 use vicinal_gate::Call;
-use vicinal_gate::Tokens;
-use vicinal_observe::Tag;
-use vicinal_snapshots::Job;
+use vicinal_gate::{Requirement, Tokens};
+use vicinal_observe::{Scrape, Tag};
+use vicinal_snapshots::{Job, Restore, RestoredTenant};
 use vicinal_transport::status::{code_of, panic_text};
-use vicinal_types::{Error, Result};
+use vicinal_types::{Cancel, Error, Result};
 
 /// The interval between progress responses.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
@@ -23,7 +24,35 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 /// Responses buffered for a slow reader. Further progress updates are skipped.
 const ANSWERS_WAITING_MAX: usize = 2;
 
+/// How often the schedule is asked whether a backup is due.
+const SCHEDULE_LOOK: Duration = Duration::from_millis(250);
+
 impl Service {
+    /// Takes backups, until the task is aborted.
+    pub(super) async fn keep_backups(self: Arc<Self>) {
+        struct Stop(Cancel);
+        impl Drop for Stop {
+            fn drop(&mut self) {
+                self.0.cancel();
+            }
+        }
+        let stop = Stop(Cancel::new(Arc::clone(&self.local.clock), None));
+        while self.snapshots.backups().is_some() {
+            tokio::time::sleep(SCHEDULE_LOOK).await;
+            if let Err(error) = self.snapshots.tend(&stop.0).await {
+                tracing::warn!(%error, "a backup failed, and is tried again");
+            }
+        }
+    }
+
+    pub(super) fn scrape_backups(&self, scrape: &mut Scrape) {
+        let Some(backups) = self.snapshots.backups() else { return };
+        scrape.count("vicinal_backup_interval_seconds", &[], backups.interval_s);
+        scrape.count("vicinal_backup_age_seconds", &[], backups.age_s);
+        scrape.count("vicinal_backup_failing", &[], backups.failure.is_some().into());
+        scrape.count("vicinal_backup_failures_total", &[], backups.failure_count);
+    }
+
     /// Runs a job in its own task, so that it can always clean up. If the client disconnects or
     /// loses its rights, the job is asked to stop.
     fn watch<M: Send + 'static, F: Future<Output = Result<M>> + Send + 'static>(
@@ -124,14 +153,76 @@ impl Service {
         call: &Call,
         request: v1::RestoreSnapshotRequest,
     ) -> Result<Answers<v1::RestoreSnapshotResponse>> {
-        let wanted = convert::restore_snapshot_in(request)?;
-        self.check_restore(call, &wanted).await?;
+        let (has_access, mut wanted) = (request.access, convert::restore_snapshot_in(request)?);
+        self.check_restore(call, &mut wanted).await?;
+        let saved = if has_access { Some(self.saved_access(call, &wanted).await?) } else { None };
+        let (snapshot, caller) = (wanted.snapshot.clone(), call.clone());
         let work = |service: Arc<Self>, job| async move {
-            let restored = service.snapshots.restore(wanted, job).await?;
-            let restored = Some(convert::restored_out(restored));
+            let collections = convert::restored_out(service.snapshots.restore(wanted, job).await?);
+            // They come last, since they close an open server to this very call.
+            let access = match saved {
+                Some(saved) => Some(service.restore_access(&caller, saved).await?),
+                None => None,
+            };
+            let restored = Some(v1::RestoredSnapshot { collections, snapshot, access });
             Ok(v1::RestoreSnapshotResponse { restored, progress: None })
         };
         Ok(self.watch(call, work, |progress| v1::RestoreSnapshotResponse {
+            progress: Some(progress),
+            restored: None,
+        }))
+    }
+
+    /// Reads the users of a snapshot, and checks that they can be restored.
+    async fn saved_access(&self, call: &Call, wanted: &Restore) -> Result<Registry> {
+        call.require_right(Right::Admin, Object::Everything)?;
+        let manifest = self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?;
+        let records = manifest.access().ok_or_else(|| {
+            Error::invalid(format!("snapshot {} has no users, keys or roles, which need snapshots.access; restore without them", manifest.id))
+        })?;
+        let saved = Registry::read(records.iter().map(String::as_str))?;
+        Registry::clone(&*self.auth.registry()?).restore(&saved).map(|_| saved)
+    }
+
+    async fn restore_access(&self, call: &Call, saved: Registry) -> Result<v1::RestoredAccess> {
+        let (auth, context) = (Arc::clone(&self.auth), call.place());
+        let change = tokio::task::spawn_blocking(move || {
+            let need = Requirement::OnEverything(Right::Admin);
+            auth.change(&context.record, need, |registry| registry.restore(&saved))
+        });
+        let RestoredAccess { users, keys, roles, left_out } =
+            change.await.map_err(|error| shutting_down().caused_by(error))??;
+        if let Some(detail) = &mut call.record().facts.lock().detail {
+            *detail += &format!(", with {users} users, {keys} keys and {roles} roles");
+        }
+        Ok(v1::RestoredAccess { users, keys, roles, left_out })
+    }
+
+    pub(crate) async fn restore_tenant(
+        self: &Arc<Self>,
+        call: &Call,
+        request: v1::RestoreTenantRequest,
+    ) -> Result<Answers<v1::RestoreTenantResponse>> {
+        if request.collection.is_empty() {
+            return Err(Error::invalid("a tenant belongs to one collection; set `collection`"));
+        }
+        let mut wanted = convert::restore_snapshot_in(v1::RestoreSnapshotRequest {
+            store: request.store,
+            snapshot: request.snapshot,
+            collection: request.collection,
+            into_database: request.into_database,
+            into_collection: request.into_collection,
+            ..Default::default()
+        })?;
+        self.check_restore(call, &mut wanted).await?;
+        let (snapshot, key) = (wanted.snapshot.clone(), request.key);
+        let work = |service: Arc<Self>, job| async move {
+            let RestoredTenant { database, collection, rows, left_out } =
+                service.snapshots.restore_tenant(wanted, key, job).await?;
+            let restored = v1::RestoredTenant { snapshot, database, collection, rows, left_out };
+            Ok(v1::RestoreTenantResponse { restored: Some(restored), progress: None })
+        };
+        Ok(self.watch(call, work, |progress| v1::RestoreTenantResponse {
             progress: Some(progress),
             restored: None,
         }))
@@ -163,7 +254,7 @@ impl Service {
     ) -> Result<v1::DeleteSnapshotResponse> {
         let service = Arc::clone(self);
         let v1::DeleteSnapshotRequest { store, snapshot } = request;
-        self.check_snapshot(call, Stored { store: &store, snapshot: &snapshot }).await?;
+        self.check_delete(call, Stored { store: &store, snapshot: &snapshot }).await?;
         let work = async move { service.snapshots.delete(&store, &snapshot).await };
         let deleted = self.to_its_end(call, work).await?;
         Ok(convert::deleted_out(&deleted))

@@ -78,6 +78,7 @@ impl Local {
         let head = v1::ExportResponse {
             spec,
             row_count: export.row_count(),
+            cursor: export.cursor.encode(),
             missing_rows,
             ..Default::default()
         };

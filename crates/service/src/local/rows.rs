@@ -93,6 +93,26 @@ impl Local {
         Ok(v1::ScrollResponse { keys, rows, next, missing_rows, read_at: Vec::new() })
     }
 
+    pub(crate) async fn changes(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::ChangesRequest,
+    ) -> Result<v1::ChangesResponse> {
+        let asked = convert::changes_in(request, &collection, self.message_bytes)?;
+        let page = self.called_back(call, &cancel, |done| {
+            collection.changes(asked, cancel.cancel().clone(), done)
+        });
+        let mut page = page.await?;
+        // A call keeps the memory of one answer, and goes on to the next page if this one is empty.
+        if !page.changes.is_empty() {
+            let none = page.memory.another();
+            call.keep(std::mem::replace(&mut page.memory, none)).await;
+        }
+        convert::changes_out(page)
+    }
+
     pub(crate) async fn aggregate(
         &self,
         call: &Call,

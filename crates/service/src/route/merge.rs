@@ -22,7 +22,7 @@ use crate::convert;
 use columns::Block;
 use std::collections::HashMap;
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, MergedPage};
+use vicinal_engine::{CollectionHandle, FeedCursor, MergedPage};
 use vicinal_types::{Error, Result};
 
 /// Reads rows by id. Every part gets all ids, and finds those of its own shards.
@@ -157,9 +157,48 @@ pub(crate) fn export_head(mut heads: Vec<v1::ExportResponse>) -> Result<v1::Expo
     Ok(v1::ExportResponse {
         row_count: heads.iter().map(|head| head.row_count).sum(),
         missing_rows: lines(heads.iter().map(|head| &head.missing_rows)),
+        cursor: joined_cursor(heads.iter().map(|head| &head.cursor))?
+            .map(|of| of.encode())
+            .unwrap_or_default(),
         spec: heads[0].spec.take(),
         ..Default::default()
     })
+}
+
+/// Reads a page of the feed. Each part has its share of the bytes, or one row that is larger. Parts
+/// that do not fit then are read again with the next page.
+pub(crate) fn changes(
+    collection: &CollectionHandle,
+    request: v1::ChangesRequest,
+    mut answers: Vec<v1::ChangesResponse>,
+) -> Result<v1::ChangesResponse> {
+    answers.sort_by_key(|part| part.changes.first().map(|of| of.time_us));
+    let (count, mut bytes) = (answers.len(), 0);
+    answers.retain(|part| {
+        let is_first = bytes == 0;
+        bytes += part.changes.iter().map(prost::Message::encoded_len).sum::<usize>();
+        is_first || bytes <= convert::FEED_PAGE_BYTES_MAX
+    });
+    let mut cursor =
+        joined_cursor(answers.iter().map(|part| &part.cursor))?.ok_or_else(malformed)?;
+    if answers.len() < count {
+        cursor = cursor.or(
+            &FeedCursor::decode(&request.cursor)?,
+            collection.routes()?.iter().map(|of| of.slots),
+        );
+    }
+    Ok(v1::ChangesResponse {
+        cursor: cursor.encode(),
+        is_caught_up: answers.len() == count && answers.iter().all(|part| part.is_caught_up),
+        changes: answers.iter_mut().flat_map(|part| std::mem::take(&mut part.changes)).collect(),
+        ..answers.swap_remove(0)
+    })
+}
+
+/// The cursor of all parts. A node of an earlier release gives none, and the feed then refuses its shards.
+fn joined_cursor<'a>(parts: impl Iterator<Item = &'a Vec<u8>>) -> Result<Option<FeedCursor>> {
+    let parts = parts.filter(|of| !of.is_empty()).map(|of| FeedCursor::decode(of));
+    parts.reduce(|all, part| all?.join(part?)).transpose()
 }
 
 /// Every shard counts all searches, but only its own writes.

@@ -41,6 +41,8 @@ pub(super) struct Failure {
     pub(super) kind: ErrorKind,
     pub(super) reason: String,
     pub(super) retry_hint: Option<Duration>,
+    /// Set if it has refused a cursor.
+    pub(super) earliest_micros: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +81,13 @@ pub(super) fn is_led(route: &ShardRoute) -> bool {
 impl Failure {
     pub(super) fn unreached(node: NodeId) -> Self {
         let reason = format!("node {node} does not answer");
-        Self { setback: Setback::Unreached, kind: ErrorKind::Unavailable, reason, retry_hint: None }
+        Self {
+            setback: Setback::Unreached,
+            kind: ErrorKind::Unavailable,
+            reason,
+            retry_hint: None,
+            earliest_micros: None,
+        }
     }
 
     /// Sorts a replica's error.
@@ -87,8 +95,11 @@ impl Failure {
     /// # Errors
     /// The error itself, if every replica would give it.
     pub(super) fn of(node: NodeId, error: Error) -> Result<Self, Error> {
+        let earliest_micros = error.earliest_micros();
         let setback = match error.kind() {
             ErrorKind::Unavailable => Setback::Passing,
+            // Another replica may have a longer past.
+            ErrorKind::Invalid if earliest_micros.is_some() => Setback::Lasting,
             ErrorKind::Corrupt | ErrorKind::Internal | ErrorKind::Deadline => Setback::Lasting,
             ErrorKind::Exhausted if error.retry_hint().is_some() => Setback::Lasting,
             ErrorKind::Exhausted
@@ -101,7 +112,13 @@ impl Failure {
             | ErrorKind::Denied => return Err(error),
         };
         let reason = format!("node {node} says: {}", error.message());
-        Ok(Self { setback, kind: error.kind(), reason, retry_hint: error.retry_hint() })
+        Ok(Self {
+            setback,
+            kind: error.kind(),
+            reason,
+            retry_hint: error.retry_hint(),
+            earliest_micros,
+        })
     }
 }
 

@@ -160,6 +160,13 @@ read! {
 }
 
 read! {
+    v1::ChangesRequest => v1::ChangesResponse, here: changes, merge: merge::changes,
+    send: |line, request| unary(line, "/vicinal.v1.History/Changes", request),
+    routing: |request| routing!(request, Export, filter: request.filter.as_ref()),
+    fields: |_| Fields::Nothing,
+}
+
+read! {
     v1::FlushRequest => v1::FlushResponse, here: flush, merge: merge::flush,
     send: |line, request| unary(line, "/vicinal.v1.Rows/Flush", request),
     routing: |request| routing!(request, Rows, reaches_all: request.wait_indexed, is_for_all: true),

@@ -26,6 +26,7 @@ pub(super) struct Gap {
     kind: ErrorKind,
     retry_hint: Option<Duration>,
     line: String,
+    earliest_micros: Option<u64>,
 }
 
 /// Marks an answer of this node's replicas.
@@ -159,8 +160,16 @@ impl Gap {
         };
         line += &named(&route.away, "away:");
         line += &named(&route.nodes, "its live replicas:");
+        let earliest_micros = failure.and_then(|failure| failure.earliest_micros);
+        earliest_micros.inspect(|_| reason.clone_into(&mut line));
         let kind = failure.map_or(ErrorKind::Unavailable, |failure| failure.kind);
-        Self { route, kind, retry_hint: failure.and_then(|failure| failure.retry_hint), line }
+        Self {
+            route,
+            kind,
+            retry_hint: failure.and_then(|failure| failure.retry_hint),
+            line,
+            earliest_micros,
+        }
     }
 }
 
@@ -173,7 +182,10 @@ pub(super) fn refusal(collection: &CollectionHandle, gaps: &[Gap]) -> Error {
         more => format!("; {more} more shards are missing"),
     };
     let message = format!("collection `{name}` cannot be read: {lines}{more}");
-    let error = Error::new(gaps[0].kind, message);
+    let error = gaps[0]
+        .earliest_micros
+        .into_iter()
+        .fold(Error::new(gaps[0].kind, message), Error::reaching_back_to);
     match gaps[0].retry_hint {
         Some(wait) => error.retry_after(wait),
         None => error,

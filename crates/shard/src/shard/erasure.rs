@@ -20,6 +20,7 @@ impl Shard {
         key: Option<&TenantKey>,
         due: &[SegmentId],
     ) -> Result<Option<Vec<SegmentId>>> {
+        self.files.forget_listings(std::time::Duration::ZERO);
         self.view().check_whole()?;
         if !self.seal_up_to(index)? || self.is_splitting() || self.seeds.has_folder() {
             return Ok(None);

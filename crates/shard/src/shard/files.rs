@@ -3,6 +3,7 @@
 mod branch;
 mod contents;
 mod damage;
+mod feed;
 mod folder;
 mod fork;
 mod id_range;
@@ -22,6 +23,7 @@ mod retired;
 mod verification;
 
 pub use branch::{Branch, Moment, Reversal, Step, Undone};
+pub use feed::{FeedMark, ListedChange, Listing, ListingScope};
 pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use fork::ChildState;
 pub use fork::{fork_folder, has_manifest, take_splits, write_empty_manifest};
@@ -43,8 +45,8 @@ pub(crate) use planted_bugs::misopen;
 pub use remote::{RemotePin, RemoteShard};
 pub(crate) use restore::decode_state;
 pub use restore::{
-    check_staged, install, is_of_far_segments, is_of_long_texts, is_of_replicas, packs_of_state,
-    staged_names, with_copied_packs,
+    StagedSegment, check_staged, install, is_of_far_segments, is_of_long_texts, is_of_replicas,
+    packs_of_state, staged_names, with_copied_packs,
 };
 pub use verification::ShardFiles;
 
@@ -75,6 +77,8 @@ pub struct Files {
     manifest: Mutex<Manifest>,
     /// Those of the manifest. Rank: a leaf.
     past_figures: Mutex<PastFigures>,
+    /// Long listings of changes, each with its last use. Rank: a leaf.
+    listings: Mutex<Vec<(Instant, Arc<Listing>)>>,
     /// When and why the last flush failed; cleared by one that succeeds. Rank: a leaf.
     flush_failure: Mutex<Option<(Instant, String)>>,
     /// Files that merges replaced. Rank: a leaf.
@@ -106,6 +110,7 @@ impl Files {
             manifest: Mutex::new(manifest),
             flush_failure: Mutex::default(),
             retired: Mutex::default(),
+            listings: Mutex::default(),
             lent: Mutex::default(),
         }
     }

@@ -167,6 +167,7 @@ impl Shard {
         self.files.commit_past(&written.past, |body| {
             body.set_applied(batch.at);
             body.applied_micros = self.applied_micros();
+            body.written_micros = batch.notes.last().map_or(body.written_micros, |of| of.micros);
             body.needs.has_long_texts |= self.has_long_texts();
             let next = batch.segments.iter().map(|frozen| SegmentId(frozen.view.id.0 + 1));
             body.next_segment = next.fold(body.next_segment, SegmentId::max);
@@ -300,6 +301,7 @@ impl Shard {
     fn install(&self, sealed: Vec<Option<SegmentFile>>, batch: &Batch, written: &Written) {
         let mut state = self.base.state.write();
         state.durable = batch.at.index;
+        batch.notes.last().inspect(|last| state.flushed_write_micros = last.micros);
         state.notes = state.notes.split_off(batch.notes.len());
         for (sealed, Frozen { kept, order, .. }) in sealed.into_iter().zip(&batch.segments) {
             let frozen = state.memory.remove(0);

@@ -19,6 +19,9 @@ const VISITS_MIN: u32 = 8;
 /// The longest time between two visits of an idle shard. That is one round in forty.
 const VISITS_APART_MAX: Duration = Duration::from_secs(10);
 
+/// A reader of the feed that takes longer for a page has its changes listed anew.
+const LISTING_KEPT: Duration = Duration::from_secs(3);
+
 /// A shard's part of the node's accounts of memory and disk, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Footprint {
@@ -93,6 +96,7 @@ impl Shard {
     /// Decides whether the shard is idle from now on. `has_more_work` tells of work that only the
     /// caller knows.
     pub fn end_visit(&self, now: Instant, has_more_work: impl FnOnce() -> bool) {
+        self.files.forget_listings(LISTING_KEPT);
         let visits = match *self.idleness.standing.lock() {
             Standing::Awake { visits } => (visits + 1).min(VISITS_MIN),
             Standing::Idle { .. } => VISITS_MIN,

@@ -1,6 +1,6 @@
 //! Taking a snapshot.
 
-use super::format::{Manifest, ManifestCollection, SnapshotId};
+use super::format::{FileHash, Manifest, ManifestCollection, SNAPSHOTS, SnapshotId, Whole};
 use super::job::Job;
 use super::list::{Listed, manifests};
 use super::transfer::{Sent, for_each, put, send};
@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use vicinal_engine::{CollectionHandle, Engine, Pinned, PinnedFile};
+use vicinal_store::Store;
 use vicinal_types::{Cancel, Error, Result};
 
 /// Bytes of a label.
@@ -24,6 +25,19 @@ pub struct Create {
     pub collections: Vec<String>,
     /// The user's words for it.
     pub label: String,
+    /// Whether `databases` are all.
+    pub extent: Extent,
+}
+
+/// How much of a cluster a snapshot has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    /// Some collections.
+    Part,
+    /// All databases.
+    Databases,
+    /// Also users, keys and roles, if `snapshots.access` says so and the store is the configured one.
+    Cluster,
 }
 
 /// A snapshot that was taken.
@@ -34,6 +48,7 @@ pub struct Created {
     pub written_files: u64,
     /// Bytes of those files.
     pub written_bytes: u64,
+    pub(super) written: BTreeSet<FileHash>,
 }
 
 impl Snapshots {
@@ -45,60 +60,89 @@ impl Snapshots {
     /// store's disk has no room, or `Unavailable` with the store's error.
     pub fn create(&self, wanted: Create, job: Arc<Job>) -> Work<'_, Created> {
         Box::pin(async move {
-            let Create { store, databases, collections, label } = wanted;
-            if label.len() > LABEL_BYTES_MAX {
-                let bytes = label.len();
-                return Err(Error::invalid(format!(
-                    "the label has {bytes} bytes, the limit is {LABEL_BYTES_MAX}"
-                )));
-            }
-            let (changes, url) = (self.changes.lock().await, store);
-            let store = self.open(&url).await?;
-            let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
-            let is_of_all = collections.is_empty();
-            let pinning = blocking(move || pin(&engine, &databases, collections, &cancel));
-            let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
-            let files = || pinned.iter().flat_map(|pinned| &pinned.files);
-            let bytes = files().map(PinnedFile::bytes_len).sum();
-            job.expect(files().count() as u64, bytes);
-            let new_bytes = new_bytes(&pinned, &manifests(&store).await?);
-            store.check_room(new_bytes, self.reserve)?;
-            let (mut kept, mut seen) = (Vec::new(), BTreeSet::new());
-            let (mut written_files, mut written_bytes) = (0, 0);
-            for (handle, Pinned { collection, files }) in handles.into_iter().zip(pinned) {
-                let sent =
-                    for_each(files, |file| send(store.clone(), file, Arc::clone(&job))).await;
-                if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&handle))).await? {
-                    continue;
-                }
-                let sent = sent?;
-                for Sent { file, is_new } in &sent {
-                    if *is_new && seen.insert(file.sha256) {
-                        written_files += 1;
-                        written_bytes += file.bytes;
-                    }
-                }
-                let files = sent.into_iter().map(|sent| sent.file).collect();
-                kept.push(ManifestCollection { collection, files });
-            }
-            if kept.is_empty() {
-                return Err(no_collection());
-            }
-            let created_us = self.clock.unix_micros();
-            let random = RandomState::new().hash_one(created_us);
-            let manifest = Manifest {
-                id: SnapshotId::new(created_us, u32::try_from(random >> 32).unwrap_or_default()),
-                created_us,
-                label,
-                server_version: env!("CARGO_PKG_VERSION").to_owned(),
-                collections: kept,
-            };
-            put(&store, &manifest.id.key(), manifest.encode().into(), &job).await?;
-            drop(changes);
-            tracing::info!(snapshot = %manifest.id, written_files, written_bytes, "snapshot taken");
-            Ok(Created { manifest, written_files, written_bytes })
+            let _changes = self.changes.lock().await;
+            let store = self.open(&wanted.store).await?;
+            let created = self.copy(&store, wanted, &job).await?;
+            publish(&store, &created, &job).await.map(|()| created)
         })
     }
+
+    /// Writes the files of a snapshot, but not its manifest. The caller holds `changes`.
+    pub(super) async fn copy(
+        &self,
+        store: &Store,
+        wanted: Create,
+        job: &Arc<Job>,
+    ) -> Result<Created> {
+        let Create { store: url, databases, collections, label, extent } = wanted;
+        if label.len() > LABEL_BYTES_MAX {
+            let bytes = label.len();
+            return Err(Error::invalid(format!(
+                "the label has {bytes} bytes, the limit is {LABEL_BYTES_MAX}"
+            )));
+        }
+        let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
+        let is_of_all = collections.is_empty();
+        let pinning = blocking(move || pin(&engine, &databases, collections, &cancel));
+        let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
+        let has_access = extent == Extent::Cluster && self.config.access && self.is_own_store(&url);
+        let declared = self.engine.databases();
+        let whole = (extent != Extent::Part).then(|| Whole {
+            cluster: self.cluster(),
+            databases: declared.iter().map(|it| (it.name.clone(), it.notes.clone())).collect(),
+            access: has_access
+                .then(|| self.engine.access_records().texts().map(str::to_owned).collect()),
+            scheduled: None,
+        });
+        let files = || pinned.iter().flat_map(|pinned| &pinned.files);
+        let bytes = files().map(PinnedFile::bytes_len).sum();
+        job.expect(files().count() as u64, bytes);
+        let new_bytes = new_bytes(&pinned, &manifests(store).await?);
+        store.check_room(new_bytes, self.reserve)?;
+        let (mut kept, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut written_files, mut written_bytes) = (0, 0);
+        for (handle, Pinned { collection, files }) in handles.into_iter().zip(pinned) {
+            let sent = for_each(files, |file| send(store.clone(), file, Arc::clone(job))).await;
+            if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&handle))).await? {
+                continue;
+            }
+            let sent = sent?;
+            for Sent { file, is_new } in &sent {
+                if *is_new && seen.insert(file.sha256) {
+                    written_files += 1;
+                    written_bytes += file.bytes;
+                }
+            }
+            let files = sent.into_iter().map(|sent| sent.file).collect();
+            kept.push(ManifestCollection { collection, files });
+        }
+        if kept.is_empty() {
+            return Err(no_collection());
+        }
+        let created_us = self.clock.unix_micros();
+        let random = RandomState::new().hash_one(created_us);
+        let manifest = Manifest {
+            id: SnapshotId::new(created_us, u32::try_from(random >> 32).unwrap_or_default()),
+            created_us,
+            label,
+            server_version: env!("CARGO_PKG_VERSION").to_owned(),
+            collections: kept,
+            whole,
+        };
+        Ok(Created { manifest, written_files, written_bytes, written: seen })
+    }
+}
+
+/// Writes the manifest, with which the snapshot appears.
+pub(super) async fn publish(store: &Store, created: &Created, job: &Job) -> Result<()> {
+    let Created { manifest, written_files, written_bytes, .. } = created;
+    if manifest.access().is_some() {
+        let store = store.clone();
+        blocking(move || store.hide_from_others(SNAPSHOTS)).await?;
+    }
+    put(store, &manifest.id.key(), manifest.encode().into(), job).await?;
+    tracing::info!(snapshot = %manifest.id, written_files, written_bytes, "snapshot taken");
+    Ok(())
 }
 
 /// Bytes of the files that no earlier snapshot has. Hashes are not known yet, so files are matched

@@ -12,9 +12,10 @@
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
+use std::collections::BTreeMap;
 use std::fmt;
-use vicinal_engine::SnapshotCollection;
-use vicinal_types::{Error, Result};
+use vicinal_engine::{CatalogueNotes, SnapshotCollection};
+use vicinal_types::{Error, NodeId, Result};
 
 /// The version of the manifest.
 const VERSION: u32 = 1;
@@ -50,6 +51,30 @@ pub struct Manifest {
     pub server_version: String,
     /// Its collections.
     pub collections: Vec<ManifestCollection>,
+    /// Set if it is of all databases. Releases that do not know it restore the collections.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub whole: Option<Whole>,
+}
+
+/// What a snapshot of all databases has besides collections.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Whole {
+    pub(super) cluster: String,
+    pub(super) databases: BTreeMap<String, CatalogueNotes>,
+    /// The records of users, keys and roles. No answer may have them.
+    pub(super) access: Option<Vec<String>>,
+    /// Set if the schedule took it.
+    pub(super) scheduled: Option<Scheduled>,
+}
+
+/// The schedule's state at a backup, from which it goes on after a restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Scheduled {
+    pub(super) node: NodeId,
+    /// It has all writes up to then.
+    pub(super) began_us: u64,
+    /// When the last backup began that was read whole.
+    pub(super) verified_us: u64,
 }
 
 /// A collection of a snapshot.
@@ -140,6 +165,16 @@ impl FileHash {
 }
 
 impl Manifest {
+    /// The records of its users, keys and roles, if it has them.
+    pub fn access(&self) -> Option<&[String]> {
+        self.whole.as_ref()?.access.as_deref()
+    }
+
+    /// Set if the schedule took it.
+    pub fn scheduled(&self) -> Option<Scheduled> {
+        self.whole.as_ref()?.scheduled
+    }
+
     /// Encodes the manifest for storage.
     pub(super) fn encode(&self) -> Vec<u8> {
         let needs = self.collections.iter().filter_map(|of| of.collection.needs());

@@ -67,10 +67,10 @@ impl Job {
         }
     }
 
-    /// Sets the total files and bytes.
+    /// Adds to the total files and bytes.
     pub(super) fn expect(&self, files: u64, bytes: u64) {
-        self.files_total.store(files, Ordering::Relaxed);
-        self.bytes_total.store(bytes, Ordering::Relaxed);
+        self.files_total.fetch_add(files, Ordering::Relaxed);
+        self.bytes_total.fetch_add(bytes, Ordering::Relaxed);
     }
 
     /// Counts processed bytes.

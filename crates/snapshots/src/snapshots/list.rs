@@ -14,6 +14,16 @@ pub enum Listed {
     Damaged(SnapshotId, String),
 }
 
+impl Listed {
+    /// Its manifest, if that can be read.
+    pub fn manifest(&self) -> Option<&Manifest> {
+        match self {
+            Self::Whole(manifest) => Some(manifest),
+            Self::Damaged(..) => None,
+        }
+    }
+}
+
 impl Snapshots {
     /// The snapshots of a store, oldest first.
     ///
@@ -27,19 +37,21 @@ impl Snapshots {
 /// Reads all manifests of a store, oldest first.
 pub(super) async fn manifests(store: &Store) -> Result<Vec<Listed>> {
     let ids = ids(store).await?;
-    for_each(ids, |id| {
+    let all = for_each(ids, |id| {
         let store = store.clone();
         async move {
             match manifest(&store, &id).await {
-                Ok(manifest) => Ok(Listed::Whole(manifest)),
+                Ok(manifest) => Ok(Some(Listed::Whole(manifest))),
+                // It was deleted meanwhile.
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
                 Err(error) if error.kind() == ErrorKind::Invalid => {
-                    Ok(Listed::Damaged(id, error.to_string()))
+                    Ok(Some(Listed::Damaged(id, error.to_string())))
                 }
-                Err(error) => damage(error).map(|reason| Listed::Damaged(id, reason)),
+                Err(error) => damage(error).map(|reason| Some(Listed::Damaged(id, reason))),
             }
         }
-    })
-    .await
+    });
+    Ok(all.await?.into_iter().flatten().collect())
 }
 
 /// The ids of a store's snapshots. Objects with other names are ignored.

@@ -1,13 +1,13 @@
 //! Restoring collections.
 
-use super::format::{Manifest, ManifestCollection};
+use super::format::{Manifest, ManifestCollection, Whole};
 use super::job::Job;
 use super::list::manifest;
 use super::transfer::{Target, fetch, fetch_pack, for_each};
 use super::{Snapshots, Work, blocking, id_in};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use vicinal_engine::{RestoreAs, Staging};
+use vicinal_engine::{Engine, RestoreAs, SnapshotCollection, Staging};
 use vicinal_store::Store;
 use vicinal_types::{CollectionId, Error, Result};
 
@@ -23,9 +23,20 @@ pub struct Restore {
     pub to: RestoreAs,
     /// Whether their aliases are restored, too.
     pub aliases: bool,
+    /// Whether databases are restored too, and collections that came from this snapshot are passed over.
+    pub everything: bool,
 }
 
 impl Restore {
+    /// The database and the name that a collection gets.
+    pub(super) fn names(&self, of: &SnapshotCollection) -> (String, String) {
+        let RestoreAs { database, collection } = self.to.clone();
+        (
+            database.unwrap_or_else(|| of.database.clone()),
+            collection.unwrap_or_else(|| of.spec.name.clone()),
+        )
+    }
+
     /// Whether it asks for a collection of its snapshot: for all, by `NAME` or by `DATABASE/NAME`.
     pub fn means(&self, of: &ManifestCollection) -> bool {
         self.collection
@@ -46,6 +57,8 @@ pub struct Restored {
     pub rows: u64,
     /// Bytes of its files.
     pub bytes: u64,
+    /// Whether an earlier call had restored it.
+    pub was_there: bool,
 }
 
 impl Snapshots {
@@ -57,7 +70,20 @@ impl Snapshots {
     pub fn restore(&self, wanted: Restore, job: Arc<Job>) -> Work<'_, Vec<Restored>> {
         Box::pin(async move {
             let (id, store) = (id_in(&wanted.snapshot)?, self.open(&wanted.store).await?);
-            let chosen = choose(manifest(&store, &id).await?, &wanted)?;
+            let (_restoring, mut manifest) =
+                (self.restores.read().await, manifest(&store, &id).await?);
+            let whole =
+                manifest.whole.take().filter(|_| wanted.everything && wanted.to.database.is_none());
+            let (mut chosen, mut restored, engine) = (Vec::new(), Vec::new(), self.engine.clone());
+            let engine = blocking(move || engine.catch_up().map(|()| engine)).await?;
+            for of in choose(manifest, &wanted)? {
+                let database = wanted.names(&of.collection).0;
+                match engine.restored_from(&of.collection, &database).filter(|_| wanted.everything)
+                {
+                    Some(id) => restored.push(self.pass_over(of, id, database).await?),
+                    None => chosen.push(of),
+                }
+            }
             let bytes = chosen.iter().fold(0, |sum: u64, of| sum.saturating_add(of.bytes()));
             job.expect(chosen.iter().map(|of| of.files.len() as u64).sum(), bytes);
             let mut staged = Vec::new();
@@ -68,13 +94,32 @@ impl Snapshots {
                 left = left.saturating_sub(bytes);
                 staged.push((of, staging));
             }
-            let mut restored = Vec::new();
+            blocking(move || whole.map_or(Ok(()), |whole| restore_databases(&engine, whole)))
+                .await?;
             for (of, staging) in staged {
                 let collection = self.bring(&store, of, staging, &wanted, &job);
                 restored.push(collection.await?);
             }
             Ok(restored)
         })
+    }
+
+    /// Gives a collection of an earlier call those of its aliases that are free.
+    async fn pass_over(
+        &self,
+        of: ManifestCollection,
+        id: CollectionId,
+        database: String,
+    ) -> Result<Restored> {
+        let (engine, bytes) = (self.engine.clone(), of.bytes());
+        let SnapshotCollection { spec, aliases, rows, .. } = of.collection;
+        blocking(move || {
+            for alias in aliases.iter().filter(|it| engine.collection(&database, it).is_err()) {
+                engine.set_alias(&database, alias, &spec.name, None)?;
+            }
+            Ok(Restored { id, database, collection: spec.name, rows, bytes, was_there: true })
+        })
+        .await
     }
 
     async fn stage(&self, of: &ManifestCollection, to: &RestoreAs, bytes: u64) -> Result<Staging> {
@@ -106,10 +151,13 @@ impl Snapshots {
             let (store, job) = (store.clone(), Arc::clone(job));
             let staging = Arc::clone(&staging);
             async move {
-                if staging.is_pack(&file.name) {
-                    return fetch_pack(&store, &file, staging, &job).await;
-                }
                 let name = file.name.clone();
+                if staging.is_pack(&name) {
+                    return fetch_pack(&store, &file, &job, move |parts, cancel| {
+                        staging.upload(&name, parts, cancel)
+                    })
+                    .await;
+                }
                 let into = blocking(move || staging.create(&name)).await?;
                 fetch(&store, &file, Target::File(into), &job).await
             }
@@ -119,8 +167,7 @@ impl Snapshots {
         let staging = staging.ok_or_else(|| Error::internal("a copy outlived its end"))?;
         job.cancel().check()?;
         let (engine, aliases) = (self.engine.clone(), collection.aliases.clone());
-        let name = wanted.to.collection.clone().unwrap_or(collection.spec.name);
-        let database = wanted.to.database.clone().unwrap_or(collection.database);
+        let (database, name) = wanted.names(&collection);
         let aliases = if wanted.aliases { aliases } else { Vec::new() };
         let (home, target) = (database.clone(), name.clone());
         let id = blocking(move || {
@@ -132,8 +179,29 @@ impl Snapshots {
         })
         .await?;
         tracing::info!(collection = name, bytes, "restored from a snapshot");
-        Ok(Restored { id, database, collection: name, rows: collection.rows, bytes })
+        Ok(Restored {
+            id,
+            database,
+            collection: name,
+            rows: collection.rows,
+            bytes,
+            was_there: false,
+        })
     }
+}
+
+/// Creates the databases that are missing. Those that have notes of their own keep them.
+fn restore_databases(engine: &Engine, whole: Whole) -> Result<()> {
+    for (name, notes) in whole.databases {
+        match (engine.database(&name), (!notes.is_unset()).then(|| notes.bytes())) {
+            (Err(_), notes) => engine.create_database(&name, notes, None)?,
+            (Ok(now), Some(notes)) if now.notes.is_unset() => {
+                engine.set_database_notes(&now, notes)?
+            }
+            (Ok(_), _) => {}
+        }
+    }
+    Ok(())
 }
 
 /// The bytes that a collection's files take on the disk.
@@ -143,7 +211,7 @@ fn near_bytes(of: &ManifestCollection) -> Result<u64> {
 }
 
 /// The collections of a snapshot that are asked for.
-fn choose(manifest: Manifest, wanted: &Restore) -> Result<Vec<ManifestCollection>> {
+pub(super) fn choose(manifest: Manifest, wanted: &Restore) -> Result<Vec<ManifestCollection>> {
     let Manifest { id, mut collections, .. } = manifest;
     if let Some(name) = &wanted.collection {
         let is_mixed =
@@ -178,6 +246,6 @@ fn choose(manifest: Manifest, wanted: &Restore) -> Result<Vec<ManifestCollection
     Ok(collections)
 }
 
-fn full_name(of: &ManifestCollection) -> String {
+pub(super) fn full_name(of: &ManifestCollection) -> String {
     format!("{}/{}", of.collection.database, of.collection.spec.name)
 }

@@ -88,6 +88,7 @@ impl Desk {
             collection: None,
             to: RestoreAs { database: None, collection: Some(name.to_owned()) },
             aliases: false,
+            everything: false,
         };
         self.snapshots.restore(wanted, job()).await
     }
@@ -112,6 +113,7 @@ fn all() -> Create {
         databases: vec![String::new()],
         collections: vec![],
         label: "a label".to_owned(),
+        extent: Extent::Part,
     }
 }
 
@@ -215,6 +217,7 @@ async fn a_second_snapshot_writes_what_is_new_and_the_last_of_a_file_removes_it(
         databases: vec![String::new()],
         collections: vec!["points".to_owned()],
         label: String::new(),
+        extent: Extent::Part,
     };
     let third = desk.snapshots.create(wanted, Arc::clone(&job)).await.expect("a snapshot");
     let (files, bytes) =

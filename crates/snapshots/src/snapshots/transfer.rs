@@ -8,7 +8,7 @@ use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use vicinal_engine::{PinnedFile, StagedFile, Staging};
+use vicinal_engine::{PinnedFile, StagedFile};
 use vicinal_observe::Tag;
 use vicinal_store::{FILES_AT_ONCE, PART_BYTES, Store, Writer};
 use vicinal_types::{Cancel, Error, ErrorKind, Result};
@@ -156,22 +156,21 @@ async fn put_pack(store: &Store, key: &str, file: PinnedFile, job: &Job) -> Resu
 /// Copies a pack from a snapshot into the store of far segments.
 ///
 /// # Errors
-/// As [`fetch`] and [`Staging::upload`].
-pub(super) async fn fetch_pack(
+/// As [`fetch`] and `upload`.
+pub(super) async fn fetch_pack<T: Send + 'static>(
     store: &Store,
     file: &ManifestFile,
-    staging: Arc<Staging>,
     job: &Job,
-) -> Result<()> {
+    upload: impl FnOnce(&mut dyn Iterator<Item = Result<Bytes>>, &Cancel) -> Result<T> + Send + 'static,
+) -> Result<T> {
     let _turn = job.pack_turn.lock().await;
-    let ((sender, mut parts), name, cancel) =
-        (mpsc::channel(1), file.name.clone(), job.cancel().clone());
+    let ((sender, mut parts), cancel) = (mpsc::channel(1), job.cancel().clone());
     let uploading = blocking(move || {
         let cut = || Some(Err(Error::cancelled("the pack was not fetched")));
         let mut parts = std::iter::from_fn(|| {
             parts.blocking_recv().map_or_else(cut, |part: Option<Bytes>| part.map(Ok))
         });
-        staging.upload(&name, &mut parts, &cancel)
+        upload(&mut parts, &cancel)
     });
     let (fetched, uploaded) =
         tokio::join!(fetch(store, file, Target::Upload(sender), job), uploading);

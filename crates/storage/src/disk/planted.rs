@@ -114,6 +114,10 @@ pub enum Bug {
     SweepIgnoresPast,
     /// An undo writes rows whatever has become of them.
     UndoWithoutGuard,
+    /// The feed takes the tombstones of a split for deletes.
+    SplitReachesFeed,
+    /// Older backups are deleted before the new one is verified.
+    BackupsGoUnverified,
 }
 
 impl Bug {

@@ -4,6 +4,7 @@
 //! `CLUSTER_KILLS`, `CLUSTER_HANGS` and `CLUSTER_ROWS` ask for long runs, which also hold the gaps
 //! against their bounds. See `benches/cluster.sh`.
 
+mod backups;
 mod disks;
 mod history;
 mod import;
@@ -14,6 +15,7 @@ mod recovery;
 mod relay;
 mod rig;
 mod scaling;
+mod standby;
 mod upgrade;
 
 use crate::message::rows_stub;

@@ -1,6 +1,6 @@
 //! Exports: their files, and the collections that imports make of them.
 
-mod everything;
+pub(crate) mod everything;
 
 use crate::process::{Server, Setup, names};
 use vicinal_client::{

@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Only the rows to be erased have this word, and this number in their vectors.
 const SECRET: &str = "qzxjkvwpfhgbymdlu";
-const MARK: f32 = 1234.567;
+pub(crate) const MARK: f32 = 1234.567;
 
 /// Runs a line that must succeed, and gives all that it printed.
 #[track_caller]
@@ -61,7 +61,7 @@ pub(crate) fn builds(server: &Server) -> u64 {
     count.map_or(0, |count| count.parse().expect("a count"))
 }
 
-fn holders(path: &Path, needle: &[u8]) -> Vec<String> {
+pub(crate) fn holders(path: &Path, needle: &[u8]) -> Vec<String> {
     if path.is_dir() {
         return names(path).iter().flat_map(|name| holders(&path.join(name), needle)).collect();
     }
@@ -112,6 +112,15 @@ fn each_slip_prints_its_way_back_and_a_drop_outlasts_a_kill_71() {
     let locked = server.fails(&["verify", "--data-dir", &setup.data().display().to_string()]);
     assert!(locked.contains("verify -c"), "{locked}");
     assert!(server.fails(&["erase", "-c", "docs"]).contains("add --yes"));
+
+    say(&server, "drop -c docs_before --erase -y");
+
+    let file = holders(&setup.data().join("groups"), SECRET.as_bytes())
+        .into_iter()
+        .find(|it| it.ends_with(".rows"));
+    let file = std::fs::File::options().write(true).open(file.expect("a segment")).expect("a file");
+    std::os::unix::fs::FileExt::write_all_at(&file, b"damage", 0).expect("a write");
+    assert!(server.fails(&["verify", "-c", "docs"]).contains("problem"));
 }
 
 #[test]

@@ -29,6 +29,7 @@ mod serve;
 mod shards;
 mod shell;
 mod snapshots;
+mod standby;
 mod tenants;
 mod tiers;
 mod tune;

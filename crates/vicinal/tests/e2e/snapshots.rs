@@ -1,6 +1,7 @@
 //! Snapshots from the command line: taken during writes, deduplicated, restored here and elsewhere,
 //! damaged, interrupted and deleted.
 
+pub(crate) mod backups;
 #[cfg(feature = "s3")]
 mod buckets;
 mod far;

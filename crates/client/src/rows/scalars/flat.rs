@@ -2,7 +2,7 @@
 
 use crate::proto;
 use crate::proto::array_values::Items;
-use crate::rows::Value;
+use crate::rows::{Value, pick};
 use crate::unfrozen::column_values::Values;
 
 /// Values of one type, as messages hold them.
@@ -44,6 +44,18 @@ impl Flat {
             Self::Text(values) => values.get(at).map(|text| Value::Text(text)),
             Self::Timestamp(values) => values.get(at).copied().map(Value::Timestamp),
             Self::Json(values) => values.get(at).map(|text| Value::Json(text)),
+        }
+    }
+
+    pub(super) fn take(&self, places: &[u32]) -> Self {
+        match self {
+            Self::Bool(values) => Self::Bool(pick(values, places)),
+            Self::Int(values) => Self::Int(pick(values, places)),
+            Self::Float32(values) => Self::Float32(pick(values, places)),
+            Self::Float(values) => Self::Float(pick(values, places)),
+            Self::Text(values) => Self::Text(pick(values, places)),
+            Self::Timestamp(values) => Self::Timestamp(pick(values, places)),
+            Self::Json(values) => Self::Json(pick(values, places)),
         }
     }
 

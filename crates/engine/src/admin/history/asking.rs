@@ -1,6 +1,6 @@
 //! Asks the nodes that have a collection's files, and waits for their answers.
 
-use super::asks::{Ask, Sealed, time_text};
+use super::asks::{Ask, Sealed};
 use crate::catalogue::Restored;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
@@ -9,9 +9,8 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::Duration;
-use vicinal_shard::{Moment, Reply};
+use vicinal_shard::Reply;
 use vicinal_storage::LogPosition;
-use vicinal_types::limits::CLOCK_AHEAD_MAX;
 use vicinal_types::{Cancel, Error, GroupId, NodeId, Result, SlotRange};
 
 /// Asks that are under way at once. Each may hold a few megabytes.
@@ -69,27 +68,6 @@ impl Engine {
     pub(super) fn leases(&self) -> Leases<'_> {
         let time = self.command_time(self.catalogue().applied_micros()).order_micros;
         Leases { engine: self, prefix: format!("{time:016x}.{}", self.node_id()), are_left: false }
-    }
-
-    /// Refuses what needs the past, if none is kept.
-    pub(super) fn check_history(&self) -> Result<()> {
-        if self.options().history.keep.is_zero() {
-            return Err(Error::invalid(
-                "this node keeps no past, since history.keep_s is 0; restore a snapshot",
-            ));
-        }
-        Ok(())
-    }
-
-    pub(super) fn moment(&self, micros: u64) -> Result<Moment> {
-        let now_micros = self.options().clock.unix_micros();
-        if Duration::from_micros(micros.saturating_sub(now_micros)) > CLOCK_AHEAD_MAX {
-            let (asked, now) = (time_text(micros), time_text(now_micros));
-            return Err(Error::invalid(format!(
-                "{asked} has not come yet: the server's time is {now}; check the time zone"
-            )));
-        }
-        self.check_history().map(|()| Moment { micros, now_micros })
     }
 
     /// Asks each node until it has an answer or fails.

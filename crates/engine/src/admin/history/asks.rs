@@ -7,9 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_filter::Value;
 use vicinal_shard::Moment;
-use vicinal_types::{
-    CollectionId, CollectionSpec, Error, GroupId, SegmentId, SlotRange, TenantKey,
-};
+use vicinal_types::{CollectionId, CollectionSpec, GroupId, SegmentId, SlotRange, TenantKey};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -142,17 +140,4 @@ impl Declared {
             (live.entry.family(id), live.info.notes.clone(), names.aliases_of(id));
         Self { id, family, spec, schema_version, next_column, notes, aliases }
     }
-}
-
-/// A time for a message.
-pub(super) fn time_text(micros: u64) -> String {
-    let text = i64::try_from(micros).ok().and_then(vicinal_filter::print_timestamp);
-    text.unwrap_or_else(|| format!("microsecond {micros}"))
-}
-
-pub(super) fn out_of_reach(earliest_micros: u64) -> Error {
-    Error::invalid(format!(
-        "the past goes back only to {}; for earlier rows, restore a snapshot",
-        time_text(earliest_micros)
-    ))
 }

@@ -4,7 +4,7 @@
 //! restore, so a crash is handled in the same way.
 
 use super::asking::{Leases, Replica, first_answers};
-use super::asks::{Ask, Declared, Original, out_of_reach};
+use super::asks::{Ask, Declared, Original};
 use super::drops::KeptDrop;
 use crate::admin::snapshot::is_refusal;
 use crate::branches::{DroppedShard, Lease};
@@ -13,6 +13,7 @@ use crate::catalogue::{
 };
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::reads::past::out_of_reach;
 use crate::request::Collection;
 use crate::resources::quotas::{Coming, Holding};
 use serde::{Deserialize, Serialize};

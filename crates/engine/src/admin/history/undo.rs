@@ -1,11 +1,12 @@
 //! Takes writes back by further writes. Each expects the version that its rows had when the undo was planned.
 
 use super::asking::{Leases, Replica, first_answers};
-use super::asks::{Ask, Sealed, SentFilter, Writes, out_of_reach};
+use super::asks::{Ask, Sealed, SentFilter, Writes};
 use crate::branches::Lease;
 use crate::catalogue::Place;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::reads::past::{out_of_reach, passing};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,16 +15,13 @@ use vicinal_segment::{CompiledFilter, Source, Wanted, bring, fetch};
 use vicinal_shard::{Reply, Reversal, Step, Undone, Write, WriteOutcome};
 use vicinal_storage::Bug;
 use vicinal_tier::{Caching, Fetcher, Reach};
-use vicinal_types::{Cancel, Error, ErrorKind, Result, ShardId, Version, limits};
+use vicinal_types::{Cancel, Error, ErrorKind, Result, RowBatch, Schema, ShardId, Version, limits};
 
 /// The size of one write. It holds up other writers for about 20 ms.
 const WRITE_BYTES_MAX: usize = 4 << 20;
 
 /// How often in a row a write is repeated that a node has asked to send later.
 const ATTEMPTS_MAX: u32 = 20;
-
-/// The values of so many rows always fit into one Arrow array.
-const FILTERED_MAX: usize = 32;
 
 /// The writes to take back.
 #[derive(Clone, Debug)]
@@ -200,7 +198,7 @@ impl CollectionHandle {
     ) -> Result<(Self, Write)> {
         let (live, steps) = (self.live()?, &steps[..steps.len().min(limits::FETCH_ROWS_MAX)]);
         let (schema, tiers) = (&live.info.spec.schema, self.engine.background().tiers());
-        let mut sources = Vec::from_iter(steps.iter().map_while(|step| reversal.earlier(step)));
+        let sources = Vec::from_iter(steps.iter().map_while(|step| reversal.earlier(step)));
         let (count, write) = if sources.is_empty() {
             // A delete has one tenant.
             let new = steps.iter().map_while(|step| {
@@ -218,18 +216,9 @@ impl CollectionHandle {
             }
             (ids.len(), Write::Delete(ids))
         } else {
-            let wanted = Wanted::exported(schema);
-            keep_fitting(&mut sources, &wanted);
-            let fetcher = Fetcher::new(tiers, Reach::Store, cancel.clone());
-            let brought = bring(
-                &sources,
-                &|id| wanted.has(id),
-                WRITE_BYTES_MAX,
-                (&fetcher, Caching::Neither),
-            )?;
-            let mut sources = brought.sources(&sources);
-            keep_fitting(&mut sources, &wanted);
-            (sources.len(), Write::Upsert(fetch(schema, &wanted, sources.into_iter())))
+            let rows =
+                first_rows(schema, sources, &Fetcher::new(tiers, Reach::Store, cancel.clone()))?;
+            (rows.ids.len(), Write::Upsert(rows))
         };
         // A write takes a row that has expired for none.
         let later = Vec::from_iter(steps[..count].iter().map(|step| reversal.later(step)));
@@ -347,6 +336,21 @@ fn has_write(places: &[Place], place: &Place, shard: ShardId, index: u64) -> boo
     place.group == shard || parent.is_some_and(|parent| has_write(places, parent, shard, index))
 }
 
+/// Reads the first rows that fit into a write, with their far values.
+pub(crate) fn first_rows(
+    schema: &Schema,
+    mut sources: Vec<Source<'_>>,
+    fetcher: &Fetcher,
+) -> Result<RowBatch> {
+    let wanted = Wanted::exported(schema);
+    keep_fitting(&mut sources, &wanted);
+    let brought =
+        bring(&sources, &|id| wanted.has(id), WRITE_BYTES_MAX, (fetcher, Caching::Neither))?;
+    let mut sources = brought.sources(&sources);
+    keep_fitting(&mut sources, &wanted);
+    Ok(fetch(schema, &wanted, sources.into_iter()))
+}
+
 /// Keeps the first rows that fit into a write, and at least one.
 fn keep_fitting(sources: &mut Vec<Source<'_>>, wanted: &Wanted<'_>) {
     let sums = sources.iter().scan(0, |bytes, source| {
@@ -354,23 +358,4 @@ fn keep_fitting(sources: &mut Vec<Source<'_>>, wanted: &Wanted<'_>) {
         Some(*bytes)
     });
     sources.truncate(sums.take_while(|bytes| *bytes <= WRITE_BYTES_MAX).count().max(1));
-}
-
-/// Which of the rows are there, and pass.
-fn passing(filter: Option<&CompiledFilter>, rows: &[Option<Source<'_>>]) -> Result<Vec<bool>> {
-    let mut passes = Vec::from_iter(rows.iter().map(Option::is_some));
-    let Some(filter) = filter else { return Ok(passes) };
-    for (rows, passes) in rows
-        .chunks(FILTERED_MAX)
-        .zip(passes.chunks_mut(FILTERED_MAX))
-        .filter(|(_, of)| of.contains(&true))
-    {
-        let passing = filter.of_sources(&Vec::from_iter(rows.iter().flatten().copied()));
-        let passing = passing
-            .map_err(|error| Error::internal("a filter cannot be evaluated").caused_by(error))?;
-        (0..)
-            .zip(passes.iter_mut().filter(|is_there| **is_there))
-            .for_each(|(at, it)| *it = passing.contains(at));
-    }
-    Ok(passes)
 }

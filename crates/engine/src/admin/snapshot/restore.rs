@@ -86,7 +86,7 @@ impl Engine {
         let disk = &self.options().disk;
         disk.create_dir_all(&root).map_err(|error| unusable(&root, error))?;
         self.check_room(&root, bytes)?;
-        let restored = self.unused_folders(&root, &positions)?;
+        let restored = Restored::new(self.unused_folder(&root)? + &collection.stamp(), &positions);
         let newcomer = Collection {
             shard_count: 0,
             id: CollectionId(0),
@@ -121,8 +121,21 @@ impl Engine {
         Ok(staging)
     }
 
+    /// The collection that has this one's name in a database, if it was restored from exactly this one.
+    pub fn restored_from(
+        &self,
+        collection: &SnapshotCollection,
+        database: &str,
+    ) -> Option<CollectionId> {
+        let live = self.collection(database, &collection.spec.name).ok()?.live().ok()?;
+        live.entry.restored.as_ref()?.staged.ends_with(&collection.stamp()).then_some(live.info.id)
+    }
+
     /// The packs of a collection, by their names among its files.
-    fn packs_to_restore(&self, of: &SnapshotCollection) -> Result<BTreeMap<String, StoredPack>> {
+    pub(super) fn packs_to_restore(
+        &self,
+        of: &SnapshotCollection,
+    ) -> Result<BTreeMap<String, StoredPack>> {
         let (packs, name) = (of.packs()?, &of.spec.name);
         if (of.spec.tiering.is_far() || !packs.is_empty()) && !self.background().tiers().has_store()
         {
@@ -134,8 +147,8 @@ impl Engine {
         Ok(packs.into_iter().map(|pack| (pack_file_name(&pack), pack)).collect())
     }
 
-    /// Names folders for the files of some shards that do not exist yet.
-    fn unused_folders(&self, root: &Path, shards: &[(SlotRange, LogPosition)]) -> Result<Restored> {
+    /// A name with which no staged folder begins.
+    pub(super) fn unused_folder(&self, root: &Path) -> Result<String> {
         let taken = self.options().disk.list(root).map_err(|error| unusable(root, error))?;
         loop {
             // Each start removes the folders of earlier restores, so a name must never come back.
@@ -143,13 +156,13 @@ impl Engine {
             let time = self.command_time(self.catalogue().applied_micros());
             let token = format!("{:016x}", time.order_micros);
             if !taken.iter().any(|name| name.starts_with(&token)) {
-                return Ok(Restored::new(token, shards));
+                return Ok(token);
             }
         }
     }
 
     /// Refuses files that would fill the disk, or the memory if files are read whole.
-    fn check_room(&self, dir: &Path, bytes: u64) -> Result<()> {
+    pub(super) fn check_room(&self, dir: &Path, bytes: u64) -> Result<()> {
         let options = self.options();
         if options.disk.holds_files() {
             self.background().budget().check_job("restoring the snapshot", bytes)?;
@@ -168,6 +181,12 @@ impl Engine {
 }
 
 impl SnapshotCollection {
+    /// Ends the name of its staged folder. The catalogue keeps that name, and so knows the origin.
+    fn stamp(&self) -> String {
+        let json = serde_json::to_vec(self).expect("a snapshot is JSON");
+        format!("{:016x}", xxhash_rust::xxh3::xxh3_64(&json))
+    }
+
     /// The command that restores it under the names of `newcomer`.
     fn command(&self, newcomer: &Collection, restored: Restored) -> CatalogueCommand {
         let command = CatalogueCommand::Restore {
@@ -216,12 +235,7 @@ impl Staging {
     /// `Unavailable` if the disk refuses the file.
     pub fn create(&self, name: &str) -> Result<StagedFile> {
         let path = self.paths.get(name).cloned().ok_or_else(|| unknown_file(name))?;
-        let file = self.disk().create_new(&path).map_err(|error| unusable(&path, error))?;
-        Ok(StagedFile {
-            file,
-            path,
-            is_never_synced: vicinal_storage::Bug::StagedNotSynced.is_on(&**self.disk()),
-        })
+        StagedFile::new(&**self.disk(), path)
     }
 
     /// Checks all files and atomically creates a collection from them.
@@ -292,6 +306,11 @@ impl Drop for Staging {
 }
 
 impl StagedFile {
+    pub(super) fn new(disk: &dyn Disk, path: PathBuf) -> Result<Self> {
+        let file = disk.create_new(&path).map_err(|error| unusable(&path, error))?;
+        Ok(Self { file, path, is_never_synced: vicinal_storage::Bug::StagedNotSynced.is_on(disk) })
+    }
+
     /// Writes at the end of the file.
     ///
     /// # Errors
@@ -350,6 +369,6 @@ pub(crate) fn is_refusal(kind: ErrorKind) -> bool {
     }
 }
 
-fn unusable(path: &Path, error: std::io::Error) -> Error {
+pub(super) fn unusable(path: &Path, error: std::io::Error) -> Error {
     Error::unavailable(format!("{} cannot be used", path.display())).caused_by(error)
 }

@@ -60,6 +60,7 @@ impl Shards {
         for ((shard, (member, own)), view) in open.iter().zip(views) {
             let view = member.check_splits(view)?;
             all.add_tenants(&view, own, have_windows(keys));
+            all.ends.extend(view.ends.iter().filter(|_| moments == Moments::One));
             all.damaged
                 .extend(view.damaged.iter().map(|why| format!("shard {}: {why}", shard.group)));
         }

@@ -11,7 +11,7 @@ use vicinal_types::{CollectionId, CollectionSpec, Error, Result, SlotRange};
 pub(crate) struct Restored {
     /// The name of the folder below the staging directory that had its files. With several shards
     /// each had a folder, and this begins their names.
-    staged: String,
+    pub(crate) staged: String,
     /// The [family](Entry::family) of a clone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) family: Option<CollectionId>,

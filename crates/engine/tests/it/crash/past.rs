@@ -2,10 +2,12 @@
 
 use super::check::{Expected, differs};
 use super::step::Step;
-use super::world::{Collection, World};
-use vicinal_engine::{Engine, Erasure};
+use super::world::{Collection, World, rows_of};
+use crate::blocking::wait_for;
+use std::collections::BTreeMap;
+use vicinal_engine::{Changed, Changes, Engine, Erasure, FeedStart};
 use vicinal_storage::SimDisk;
-use vicinal_types::{Cancel, Error, ErrorKind, Result};
+use vicinal_types::{Cancel, Error, ErrorKind, Ids, Result};
 
 const CLONE: &str = "then";
 
@@ -51,6 +53,38 @@ pub(crate) fn erase_all(engine: &Engine, cancel: &Cancel) -> Result<()> {
     })
 }
 
+/// Panics unless the feed alone gives each collection whose first write is in reach. Returns how many those are.
+pub(crate) fn check_feeds(engine: &Engine, found: &World) -> usize {
+    let check = |(name, expected): &(&String, &Collection)| {
+        let of = engine.collection("", name).expect("it was just read");
+        let (mut start, mut rows) = (FeedStart::Since(0), BTreeMap::new());
+        loop {
+            let asked = Changes { start, filter: None, columns: Vec::new(), bytes_max: 8_000 };
+            let page = match wait_for(|done| of.changes(asked, Cancel::never(), done)) {
+                Err(error) if error.earliest_micros().is_some_and(|micros| micros > 0) => {
+                    return false;
+                }
+                page => page.expect("a page of the feed"),
+            };
+            for change in page.changes {
+                match change.what {
+                    Changed::Written(written) => rows.extend(rows_of(&written, &of.spec.schema)),
+                    Changed::Deleted(Ids::Int(ids), _) => {
+                        assert!(ids.iter().all(|id| rows.remove(id).is_some()), "{ids:?}")
+                    }
+                    Changed::Deleted(..) => panic!("integer ids"),
+                }
+            }
+            if page.is_caught_up {
+                assert_eq!(rows, expected.rows, "the feed of {name}");
+                return true;
+            }
+            start = FeedStart::After(page.cursor);
+        }
+    };
+    found.collections.iter().filter(check).count()
+}
+
 /// After one crash in four, clones a collection as it was after some acknowledged step. The clone joins the world.
 pub(super) fn check_clone(
     engine: &Engine,
@@ -63,6 +97,7 @@ pub(super) fn check_clone(
     if expected.driver.options.history.keep.is_zero() || !(random >> 48).is_multiple_of(4) {
         return Ok(found);
     }
+    check_feeds(engine, &found);
     let at = random % (done + 1);
     let mut then = expected.worlds[at].clone();
     expected.worlds[at..=done].iter().chain([&found]).for_each(|later| then.follow(later));

@@ -13,6 +13,7 @@ mod ending;
 mod errands;
 mod far;
 mod faults;
+mod feed;
 mod history;
 mod host;
 mod links;
@@ -48,6 +49,7 @@ fn seeds_find_nothing() {
         &events.concat(),
         rivals::EVENTS,
         &["clone of a moment"],
+        feed::EVENTS,
         scaling::EVENTS,
         &Mishap::ALL.map(Mishap::event),
     ]
@@ -61,9 +63,9 @@ fn seeds_run_twice_leave_equal_traces() {
 }
 
 #[test]
-fn the_simulator_finds_planted_bugs_of_schemas() {
+fn the_simulator_finds_planted_bugs_of_schemas_and_the_feed() {
     use vicinal_storage::Bug;
-    for bug in [Bug::SchemaNotAwaited, Bug::DroppedColumnCounts] {
+    for bug in [Bug::SchemaNotAwaited, Bug::DroppedColumnCounts, Bug::SplitReachesFeed] {
         let planted = |seed, is_on: bool, trace: &mut Trace| {
             Run::play(seed, Setting::Planted(is_on.then_some(bug)), trace)
         };

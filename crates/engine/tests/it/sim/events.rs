@@ -27,7 +27,7 @@ pub(super) const EXPECTED: &[&str] = &[
     "failed sync", "failed append", "failed other call", "failed start", "shard opened late",
     "full disk", "clock jumps ahead", "clock jumps back", "pause",
     "reads checked", "graph walked",
-    "clone of a moment", "moment out of reach", "undo beside a write", "erase",
+    "feed compared", "clone of a moment", "moment out of reach", "undo beside a write", "erase",
 ];
 
 /// Moves the scheduler's events into the trace.

@@ -156,6 +156,9 @@ impl<'a> Run<'a> {
                 self.call(Step::Compact(name));
             }
         }
+        if crate::crash::past::check_feeds(&self.engine(), &self.model.settled) > 0 {
+            self.happen("feed compared");
+        }
         self.remember();
         self.clone_a_moment();
         self.wait_for_tidy_store();

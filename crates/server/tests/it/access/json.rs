@@ -25,7 +25,7 @@ fn short_path(method: &str, path: &str) -> (Right, Value) {
         (_, "insert" | "upsert" | "update") => (Right::Write, rows),
         (_, "delete") => (Right::Write, json!({ "ids": [1] })),
         (_, "drop_tenant") => (Right::Write, json!({ "key": 1 })),
-        (_, "tenants") => (Right::Read, json!({})),
+        (_, "tenants" | "changes") => (Right::Read, json!({})),
         (_, "flush") => (Right::Write, json!({})),
         (_, "get") => (Right::Read, json!({ "ids": [1] })),
         (_, "search" | "explain") => (Right::Read, json!({ "vector": [1, 0, 0, 0] })),

@@ -21,7 +21,7 @@ pub(super) const LISTS: [&str; 5] =
 pub(super) fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
         ("Access", "WhoAmI" | "ChangePassword" | "RenewExport") => Right::Unspecified,
-        ("Cluster", "Route") => Right::Read,
+        ("Cluster", "Route") | ("History", "Changes") => Right::Read,
         ("Access" | "Cluster", _)
         | (_, "ClaimStore" | "Windows" | "Slow" | "Findings" | "Profile") => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")

@@ -264,3 +264,31 @@ async fn an_export_from_several_nodes_ends_with_its_key() {
     until(async || docs.count().await.is_err()).await;
     fails(drain(export).await, Code::Unauthenticated, "");
 }
+
+#[tokio::test]
+async fn a_feed_has_the_rows_of_its_rule_and_ends_with_its_key() {
+    use crate::feed::{after, ids_of};
+    let it = Rig::start().await;
+    let key = it.admin.create_key(new_key("reader", "app")).await.unwrap();
+    let ask = async |cursor: &[u8], wait_ms| {
+        let request = signed(wire::ChangesRequest { wait_ms, ..after(cursor) }, &key);
+        let mut history = wire::history_client::HistoryClient::new(it.server.channel.clone());
+        history.changes(request).await.map(tonic::Response::into_inner)
+    };
+    let write = async |ids: [i64; 2], years: [i64; 2]| {
+        let rows = Rows::new(ids.to_vec()).vectors("v", &[0.0; 8]).column("year", years.to_vec());
+        it.admin.collection("docs").upsert(rows).await.unwrap();
+    };
+    let start = ask(&[], 0).await.unwrap().cursor;
+    // Row 1 leaves the rule, 801 enters it, and 800 never passes.
+    write([800, 801], [-1, -1]).await;
+    write([1, 801], [-1, 1]).await;
+    write([1, 800], [-2, -2]).await;
+    let page = ask(&start, 0).await.unwrap();
+    assert_eq!(ids_of(&page), [[801], [1]]);
+    let mut wait = Box::pin(ask(&page.cursor, 60_000));
+    assert!(tokio::time::timeout(Duration::from_millis(200), &mut wait).await.is_err());
+    it.admin.drop_key("reader").await.unwrap();
+    write([2, 3], [1, 1]).await;
+    refused(wait.await, tonic::Code::Unauthenticated, "dropped");
+}

@@ -9,7 +9,7 @@ pub use reversal::{Reversal, Step, Undone};
 use super::Files;
 use super::folder::remove_folder;
 use super::manifest::{Body, FileKind, Past, file_path, latest_by};
-use crate::shard::write::read_notes;
+use crate::shard::write::{WriteNote, read_notes};
 use crate::transfers::unusable;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -48,6 +48,28 @@ struct Block {
     file: Arc<SegmentFile>,
     /// The index of the write that ended each row. 0 for rows that do not count here.
     ends: Vec<u64>,
+}
+
+impl Moment {
+    /// The log index before the first later one of some writes.
+    pub(super) fn end_among(self, notes: &[WriteNote]) -> Option<u64> {
+        let is_later =
+            |of: &&WriteNote| of.micros > self.micros && of.micros <= latest_by(self.now_micros);
+        notes.iter().find(is_later).map(|later| later.index - 1)
+    }
+
+    /// The same among the writes of a past.
+    pub(super) fn end_in_files(
+        self,
+        disk: &dyn Disk,
+        dir: &Path,
+        past: &Past,
+    ) -> Result<Option<u64>> {
+        let entries = past.notes.iter().filter(|of| of.latest_micros > self.micros);
+        let mut all =
+            entries.map(|of| read_notes(disk, &file_path(dir, FileKind::Notes, of.file), of.file));
+        all.find_map(|notes| notes.map(|notes| self.end_among(&notes)).transpose()).transpose()
+    }
 }
 
 impl Files {
@@ -188,20 +210,13 @@ impl Branch {
     ///
     /// # Errors
     /// If a file cannot be read.
-    pub fn index_at(&self, Moment { micros, now_micros }: Moment) -> Result<Option<u64>> {
-        if micros < self.earliest_micros() {
+    pub fn index_at(&self, moment: Moment) -> Result<Option<u64>> {
+        if moment.micros < self.earliest_micros() {
             return Ok(None);
         }
-        for entry in self.past().notes.iter().filter(|of| of.latest_micros > micros) {
-            let notes =
-                read_notes(&*self.disk, &self.path(FileKind::Notes, entry.file), entry.file)?;
-            let later =
-                notes.iter().find(|of| of.micros > micros && of.micros <= latest_by(now_micros));
-            if let Some(later) = later {
-                return Ok(Some(later.index - 1));
-            }
-        }
-        Ok(Some(self.position().index))
+        Ok(moment
+            .end_in_files(&*self.disk, &self.dir, self.past())?
+            .or(Some(self.position().index)))
     }
 
     /// Lets its past begin now.

@@ -37,6 +37,7 @@ pub(crate) fn open_state(
     let growing = body.layout.as_ref().map_or(body.next_segment, |layout| layout.growing);
     let mut state = State::new(shard, sealed, damaged, requests, body.applied(), growing);
     state.splits.clone_from(&body.splits);
+    state.flushed_write_micros = body.written_micros;
     state
 }
 

@@ -61,6 +61,9 @@ pub(crate) struct Body {
     /// An upper bound on the ordering timestamps of all commands up to the applied position.
     #[serde(default, skip_serializing_if = "document::is_zero")]
     pub(crate) applied_micros: u64,
+    /// The wall clock of the last write up to there, by which a cursor is known. 0 if it is not known.
+    #[serde(default, skip_serializing_if = "document::is_zero")]
+    pub(crate) written_micros: u64,
     /// Beyond the counter in the number of every file, whichever replica wrote it.
     pub(crate) next_file: u64,
     pub(crate) next_segment: SegmentId,
@@ -172,6 +175,7 @@ impl Body {
             applied_index: 0,
             applied_term: 0,
             applied_micros: 0,
+            written_micros: 0,
             next_file: 1,
             next_segment: SegmentId(1),
             segments: Vec::new(),

@@ -9,7 +9,9 @@ use crate::shard::write::{WriteNote, read_notes, write_notes};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use vicinal_segment::{Dropped, SegmentPart, Tombstone, Written, write_segment, write_tombstones};
+use vicinal_segment::{
+    Dropped, Rows, SegmentFile, SegmentPart, Tombstone, Written, write_segment, write_tombstones,
+};
 use vicinal_storage::{Bug, SectionFile};
 use vicinal_types::{Error, ErrorKind, Result, Schema, SegmentId, TenantKey};
 
@@ -18,6 +20,9 @@ use vicinal_types::{Error, ErrorKind, Result, Schema, SegmentId, TenantKey};
 pub struct PastFigures {
     /// The size of its files.
     pub bytes: u64,
+    /// The first log index in reach.
+    #[serde(default)]
+    pub horizon: u64,
     /// The earliest moment in reach. 0 if all is.
     pub earliest_micros: u64,
     /// When its oldest part was flushed.
@@ -42,6 +47,7 @@ impl PastFigures {
         let past = body.past_or_new(now_micros);
         Self {
             bytes: past.bytes(),
+            horizon: past.horizon,
             earliest_micros: past.earliest_micros,
             oldest_micros: past.notes.iter().map(|of| of.flushed_micros).min(),
             is_cut_short: past.is_cut_short,
@@ -163,7 +169,9 @@ impl Files {
         };
         let past = self.manifest(|body| body.past.clone()).unwrap_or_default();
         let ends = past.segments.iter().filter(may_have_rows).map(|of| of.last);
-        let last = ends.chain(key.is_none().then_some(index)).max().unwrap_or(0);
+        // The horizon stops at the last write, so a feed that has seen it goes on.
+        let writes = past.notes.iter().filter(|of| key.is_none() && of.first <= index);
+        let last = ends.chain(writes.map(|of| of.last)).max().unwrap_or(0);
         self.edit_past(|past, now| past.forget_up_to(last, Cause::Due, now))?;
         // This makes the removals durable, and pushes out the manifests that have ranges of erased ids.
         let applied = self.commit(|body| body.applied())?;
@@ -173,6 +181,7 @@ impl Files {
     }
 
     fn edit_past(&self, edit: impl FnOnce(&mut Past, u64)) -> Result<()> {
+        self.forget_listings(std::time::Duration::ZERO);
         self.commit_past(&Addition::default(), |body| {
             let Some(past) = &mut body.past else { return };
             let before = (past.horizon, past.earliest_micros);
@@ -251,6 +260,7 @@ impl Files {
             last: last.index,
             earliest_micros: notes.iter().map(|of| of.micros).fold(u64::MAX, u64::min),
             latest_micros: notes.iter().map(|of| of.micros).fold(0, u64::max),
+            previous_micros: self.manifest(|body| body.written_micros),
             flushed_micros: self.base.clock.unix_micros(),
             has_listed: notes.iter().any(WriteNote::is_listed),
             bytes: size_of_val(notes) as u64,
@@ -278,7 +288,8 @@ impl Files {
         let written = Written { schema, dropped: Dropped::Left, head: None, order };
         let bytes = write_segment(&self.disk, path, file, parts, written)?;
         let placed = (0..).zip(ended).map(|(at, of)| Tombstone { row: order.place(at), ..*of });
-        let rows = PastSegment { file, tombstones: 0, pack: None, last: 0, bytes };
+        let made = made_by(parts.iter().map(|part| part.rows));
+        let rows = PastSegment { file, bytes, made, ..PastSegment::default() };
         self.add_segment(addition, rows, &Vec::from_iter(placed))
     }
 
@@ -286,18 +297,19 @@ impl Files {
     pub(crate) fn leave_to_past(
         &self,
         addition: &mut Addition,
-        segment: SegmentId,
+        file: &SegmentFile,
         ended: &[Tombstone],
         bytes: u64,
     ) -> Result<()> {
+        let (segment, made) = (file.id, made_by([&file.rows].into_iter()));
         let rows = self.manifest(|body| {
             let entry = body.segments.iter().find(|of| of.id == segment)?;
             Some(PastSegment {
                 file: entry.file,
-                tombstones: 0,
                 pack: entry.pack.clone(),
-                last: 0,
                 bytes,
+                made,
+                ..PastSegment::default()
             })
         });
         let gone = || Error::internal(format!("segment {segment} went away while it was merged"));
@@ -315,12 +327,19 @@ impl Files {
         let bytes = rows.bytes + write_tombstones(&self.disk, path, tombstones, ended)?;
         addition.segments.push(PastSegment {
             tombstones,
+            first: ended.iter().map(|of| of.version.index).min().unwrap_or(0),
             last: Ended::of(ended, 0).last,
             bytes,
             ..rows
         });
         Ok(())
     }
+}
+
+/// The first and the last of the writes that made some rows.
+fn made_by<'a>(rows: impl Iterator<Item = &'a Rows>) -> (u64, u64) {
+    let indexes = rows.flat_map(|of| &of.versions.runs).map(|run| run.first.index);
+    indexes.fold((u64::MAX, 0), |(first, last), index| (first.min(index), last.max(index)))
 }
 
 /// Something that is about to enter the past.

@@ -12,15 +12,52 @@
 //! A crash before step 2 is durable leaves an unreferenced folder, which the next start removes.
 //! After that, every start repeats steps 3 to 5 until step 4 has happened.
 
-use super::load::open_state;
-use super::manifest::{Body, counter_of};
+use super::load::{open_segment, open_state};
+use super::manifest::{Body, SegmentEntry, counter_of, file_name};
 use crate::transfers::unusable;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
+use vicinal_segment::SealedView;
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
 use vicinal_tier::StoredPack;
 use vicinal_types::{CollectionId, Error, Result, Schema, ShardId};
+
+/// A segment of a snapshot, which is read without a shard and without its indexes.
+#[derive(Clone)]
+pub struct StagedSegment(SegmentEntry);
+
+impl StagedSegment {
+    /// Those of a shard's state.
+    ///
+    /// # Errors
+    /// As [`staged_names`].
+    pub fn all(state: &serde_json::Value) -> Result<Vec<Self>> {
+        let bare = |mut entry: SegmentEntry| {
+            (entry.indexes, entry.scalar_indexes, entry.postings) = Default::default();
+            Self(entry)
+        };
+        Ok(decode_state(state, Path::new("a snapshot"))?.segments.into_iter().map(bare).collect())
+    }
+
+    /// The names of its files.
+    pub fn names(&self) -> impl Iterator<Item = String> {
+        self.0.files().map(|(kind, file)| file_name(kind, file))
+    }
+
+    /// Its pack, if it is far. A copy may take its place.
+    pub fn pack(&mut self) -> Option<&mut StoredPack> {
+        self.0.pack.as_mut()
+    }
+
+    /// Opens its files in a folder.
+    ///
+    /// # Errors
+    /// `Corrupt` naming what is wrong.
+    pub fn open(&mut self, disk: &dyn Disk, dir: &Path, schema: &Schema) -> Result<SealedView> {
+        Ok(open_segment(disk, (ShardId::default(), dir), schema, &mut self.0)?.view)
+    }
+}
 
 /// The names of the files that a shard's state needs, and the position up to which they hold every
 /// write.

@@ -27,8 +27,9 @@ impl Merges {
         }
         let (rows, bytes) = (&input.view.file.rows, input.view.file.file_bytes);
         if rows.far.is_some() || input.is_replaced() && 2 * ended.len() >= rows.len() as usize {
-            let leave =
-                |past: &mut _| self.files.leave_to_past(past, input.id(), &ended, input.bytes());
+            let leave = |past: &mut _| {
+                self.files.leave_to_past(past, &input.view.file, &ended, input.bytes())
+            };
             return self.files.add_past(past, Ended::of(&ended, 0), leave);
         }
         self.files.add_past(past, Ended::of(&ended, bytes / u64::from(rows.len())), |past| {

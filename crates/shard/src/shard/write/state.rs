@@ -9,6 +9,7 @@ use std::time::Instant;
 
 use vicinal_segment::{
     Chunk, CompiledFilter, MemorySegment, SealedView, SegmentView, Sought, Source, Tombstone, View,
+    ViewEnd,
 };
 use vicinal_storage::LogPosition;
 use vicinal_types::{ColumnId, Schema, SegmentId, SegmentLimits, ShardId, SlotRange, Version};
@@ -30,6 +31,8 @@ pub(crate) struct State {
     pub(crate) requests: RequestWindow,
     /// The writes that the manifest's files lack, oldest first.
     pub(crate) notes: Vec<WriteNote>,
+    /// The wall clock of the last write before them. 0 if it is not known.
+    pub(crate) flushed_write_micros: u64,
     /// The last applied entry.
     pub(crate) applied: LogPosition,
     /// The manifest's files hold every write up to this Raft index. After a crash, later writes are
@@ -118,6 +121,7 @@ impl State {
             requests,
             applied,
             notes: Vec::new(),
+            flushed_write_micros: 0,
             durable: applied.index,
             last_extended: [0; _],
             last_uncarried: 0,
@@ -272,12 +276,27 @@ impl State {
     pub(crate) fn view(&self) -> View {
         let sealed = self.sealed.iter().map(|segment| SegmentView::Sealed(segment.view.clone()));
         let memory = self.memory.iter().map(|segment| SegmentView::Memory(segment.view.clone()));
+        let written_micros = self.notes.last().map_or(self.flushed_write_micros, |of| of.micros);
         View {
             number: self.published,
             segments: sealed.chain(memory).collect(),
             damaged: self.damaged.clone(),
-            splits: self.split_count() - u32::from(self.has_both_halves),
+            splits: self.ended_split_count(),
+            ends: vec![ViewEnd { shard: self.shard, index: self.shared_index(), written_micros }],
         }
+    }
+
+    /// The splits whose other halves it no longer has.
+    pub(crate) fn ended_split_count(&self) -> u32 {
+        self.split_count() - u32::from(self.has_both_halves)
+    }
+
+    /// The last applied index that means the same for all its rows. A child has its own log behind the split.
+    pub(crate) fn shared_index(&self) -> u64 {
+        self.splits
+            .last()
+            .filter(|_| self.has_both_halves)
+            .map_or(self.applied.index, |of| of.index)
     }
 
     /// Notes that the write at `index` has filters.

@@ -1,7 +1,7 @@
 //! Drops and erasure on three nodes.
 
 use super::rig::Rig;
-use crate::history::{builds, check_erased, contents, load, paste, say};
+use crate::history::{MARK, builds, check_erased, contents, holders, load, paste, say};
 
 #[test]
 fn a_drop_comes_back_without_a_node_and_erasure_reaches_all_71() {
@@ -20,4 +20,17 @@ fn a_drop_comes_back_without_a_node_and_erasure_reaches_all_71() {
     rig.restart(2);
     rig.until_whole();
     check_erased(rig.server(1), &[0, 1, 2].map(|node| rig.data(node)), &["erase -c docs -y"]);
+}
+
+#[test]
+fn erasure_reaches_the_store_of_a_cluster_71() {
+    let [store, inputs] = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
+    let rig = Rig::start_with(3, vec![("TIERING__STORE", store.path().display().to_string())]);
+    load(rig.server(0), inputs.path(), "far");
+    rig.until_whole();
+    let has_vector = || holders(store.path(), &MARK.to_le_bytes().repeat(2)).pop();
+    crate::process::until("a far vector", has_vector);
+    let lines = ["delete -c docs --filter n<0", "erase -c docs -y"];
+    check_erased(rig.server(1), &[0, 1, 2].map(|node| rig.data(node)), &lines);
+    assert_eq!(has_vector(), None);
 }

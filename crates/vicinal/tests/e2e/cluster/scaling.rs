@@ -21,7 +21,7 @@ vectors: [{ name: v, dimension: 8, metric: l2 }]
 columns: [{ name: form, type: int64 }]
 ";
 
-fn declare(rig: &Rig, spec: proto::CollectionSpec) {
+pub(super) fn declare(rig: &Rig, spec: proto::CollectionSpec) {
     let request = proto::ApplyCollectionRequest { spec: Some(spec), ..Default::default() };
     let mut stub = collections_stub(&rig.channel(0));
     rig.runtime.block_on(stub.apply_collection(request)).expect("a declaration");

@@ -118,6 +118,7 @@ fn in_pod(name: &str, pod: &Value, declared: &Value) -> Container {
         let value = match variable["valueFrom"]["fieldRef"]["fieldPath"].as_str() {
             Some("metadata.name") => name.to_owned(),
             Some("metadata.namespace") => NAMESPACE.to_owned(),
+            Some("metadata.labels['topology.kubernetes.io/zone']") => String::new(),
             _ => container
                 .environment
                 .iter()

@@ -46,7 +46,7 @@ pub(super) fn ids() -> Ids {
 }
 
 /// Creates the collection `all` with its rows.
-pub(super) async fn create(server: &Server) {
+pub(crate) async fn create(server: &Server) {
     let limits = SegmentLimits { max_rows: 999, max_bytes: 9_999_999, max_interval_s: 77 };
     let spec = CollectionSpec::new("all").id(IdType::String).segments(limits);
     let mut spec = spec.default_vector("f16_cosine").ttl("no");

@@ -281,6 +281,9 @@ impl World {
         if routes.iter().all(|it| !it.nodes.contains(&node) && !it.away.contains(&node)) {
             self.trace.count("write on a node without a replica");
         }
+        if routes.iter().any(|it| it.leader == Some(node)) {
+            self.endanger_early_write(node);
+        }
         let id = RequestId((at as u128).to_le_bytes());
         let ids = ids_of_one_tenant(&self.clients.requests[at].change);
         of_tenant(collection, ids).write(
@@ -410,6 +413,7 @@ impl World {
         if let Some(index) = self.read_replica(node, shard) {
             self.history.check_children(self.history.reads.last().expect("it was just read"), all);
             self.trace.count(level);
+            self.follow_feed(node, shard);
             if index < latest {
                 self.trace.count("old state read");
             }
@@ -424,7 +428,7 @@ pub(super) fn check_cause(error: &Error) {
 }
 
 /// The result of a call that an engine without threads answers before it returns.
-fn at_once<T: Send + 'static>(call: impl FnOnce(Done<T>)) -> Result<T> {
+pub(super) fn at_once<T: Send + 'static>(call: impl FnOnce(Done<T>)) -> Result<T> {
     let (sender, receiver) = mpsc::channel();
     call(Box::new(move |result| drop(sender.send(result))));
     receiver.try_recv().expect("an answer at once")

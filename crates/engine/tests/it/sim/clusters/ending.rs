@@ -30,6 +30,10 @@ impl Run {
         self.settle();
         self.resolve_early_writes();
         self.flush();
+        let replicas = self.0.lock().replicas();
+        for (shard, node) in replicas {
+            while self.0.lock().follow_feed(node, shard) {}
+        }
         self.clone_a_moment();
         self.erase();
         self.wait_for_tidy_store();

@@ -56,6 +56,7 @@ impl Run {
 
     pub(super) fn play_through(self, trace: &mut Trace) {
         let _listening = tracing::subscriber::set_default(self.0.lock().warnings.clone());
+        self.0.lock().feed = Some(Default::default());
         self.begin();
         self.storm(STORMS[0]);
         if matches!(self.0.lock().setting, Setting::Faults) {

@@ -69,6 +69,17 @@ impl World {
         }
     }
 
+    /// Now and then cuts a leader off just as it takes a write that it may acknowledge alone. By chance
+    /// that would not happen once in a hundred seeds.
+    pub(super) fn endanger_early_write(&mut self, leader: NodeId) {
+        let may_strike = self.has_faults() && !self.is_lull && self.now < self.calm_at;
+        if may_strike && self.spec.scaling.replication == Replication::Async && self.draw.one_in(10)
+        {
+            let ways = self.hosts.keys().flat_map(|other| [(leader, *other), (*other, leader)]);
+            self.cut_ways(ways.collect(), false, self.now + 3_000);
+        }
+    }
+
     /// Whether every node that runs has the collection with `sync_strict`.
     pub(super) fn is_strict_everywhere(&self) -> bool {
         let is_strict = |of: Scaling| of.sync_strict && of.replication == Replication::Sync;

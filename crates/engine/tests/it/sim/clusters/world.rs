@@ -4,6 +4,7 @@ use super::clients::Clients;
 use super::columns::{Columns, with_expiry};
 use super::errands::Operator;
 use super::far::Store;
+use super::feed::FeedCopy;
 use super::history::History;
 use super::host::{Host, TICK};
 use super::network::{Address, Kind, Machine, Millis, Network, Packet, Port, unreached};
@@ -66,6 +67,8 @@ pub(super) struct World {
     pub(super) clients: Clients,
     pub(super) columns: Columns,
     pub(super) history: History,
+    /// None in runs that rewrite the history.
+    pub(super) feed: Option<FeedCopy>,
     pub(super) operator: Operator,
     pub(super) warnings: Warnings,
     /// Is called between two ticks of a call that waits.
@@ -120,6 +123,7 @@ impl World {
             clients: Clients::default(),
             columns: Columns::default(),
             history: History::default(),
+            feed: None,
             operator: Operator::default(),
             warnings: Warnings::default(),
             meanwhile: None,

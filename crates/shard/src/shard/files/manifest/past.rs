@@ -29,7 +29,7 @@ pub(crate) struct Past {
 }
 
 /// A row file of which only the rows with a tombstone count. Another entry may name the same file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct PastSegment {
     pub(crate) file: u64,
     pub(crate) tombstones: u64,
@@ -38,6 +38,12 @@ pub(crate) struct PastSegment {
     /// The index of its last tombstone.
     pub(crate) last: u64,
     pub(crate) bytes: u64,
+    /// The index of its first tombstone, or an earlier one.
+    #[serde(default)]
+    pub(crate) first: u64,
+    /// The writes that made its rows lie between these indexes, or else behind `first`.
+    #[serde(default)]
+    pub(crate) made: (u64, u64),
 }
 
 /// The notes of the writes from `first` to `last`.
@@ -49,6 +55,9 @@ pub(crate) struct NotesEntry {
     /// The earliest and the latest of their times.
     pub(crate) earliest_micros: u64,
     pub(crate) latest_micros: u64,
+    /// The time of the write before them. 0 if it is not known.
+    #[serde(default)]
+    pub(crate) previous_micros: u64,
     /// When they were flushed. Their age counts from here.
     pub(crate) flushed_micros: u64,
     pub(crate) has_listed: bool,
@@ -148,7 +157,9 @@ impl Body {
 
     pub(super) fn without_stale_past(mut self) -> Self {
         let stamp = self.stamp();
-        self.past.take_if(|past| past.stamp != stamp);
+        if self.past.take_if(|past| past.stamp != stamp).is_some() {
+            self.written_micros = 0;
+        }
         self
     }
 

@@ -1,0 +1,147 @@
+//! `vicinal sync`: keeps a standby in step with a primary, as an ordinary client of both.
+//!
+//! Each collection has a task that follows its feed, and that ends at any failure. A survey of both
+//! catalogues starts it again from its cursor. So a kill, a rename and an outage take one path.
+
+mod comparison;
+mod declaration;
+mod follower;
+mod metrics;
+mod site;
+mod state;
+mod survey;
+mod writing;
+
+use crate::changes::until_signal;
+use site::{Site, Sites};
+use state::State;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_terminal::connection::{Connection, block_on};
+use vicinal_terminal::credentials::SourceCredentials;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+
+/// The time between two surveys, between two saves of the state, and that a page waits for changes.
+const TICK: Duration = Duration::from_secs(1);
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal sync --from vicinal://primary:7878 -A standby:7878 --state standby.json
+  vicinal sync --from vicinal://a:7878,b:7878,c:7878 --state standby.json --http 127.0.0.1:7880
+  vicinal sync --from vicinal://primary:7878 -A standby:7878 --check";
+
+/// The arguments of `vicinal sync`.
+#[derive(Debug, clap::Args)]
+#[command(mut_arg("database", |of| of.help("Only this database. Default: all").env(None)))]
+pub struct Args {
+    /// The primary, as vicinal://HOST:PORT,…. With vicinals:// it uses TLS. --address is the standby.
+    #[arg(long, value_name = "URL")]
+    from: String,
+
+    /// The file that keeps the cursors, and which collections are copies.
+    #[arg(long, value_name = "FILE", required_unless_present = "check")]
+    state: Option<PathBuf>,
+
+    /// End when the standby has caught up, or at the first failure.
+    #[arg(long)]
+    once: bool,
+
+    /// Only compare all rows, declarations and aliases. It fails if they differ.
+    #[arg(long, conflicts_with_all = ["repair", "overwrite", "snapshot", "http"])]
+    check: bool,
+
+    /// Compare all rows, mend those that differ, and end like --once.
+    #[arg(long, conflicts_with = "snapshot")]
+    repair: bool,
+
+    /// Also take over collections of the standby that have rows of their own. Those rows go.
+    #[arg(long)]
+    overwrite: bool,
+
+    /// The standby was restored from the snapshot with this id: go on from there.
+    #[arg(long, value_name = "ID")]
+    snapshot: Option<String>,
+
+    /// The store of that snapshot. Default: the standby's `snapshots.store`.
+    #[arg(long, value_name = "URL", requires = "snapshot")]
+    store: Option<String>,
+
+    /// Serve the lag for Prometheus at this address, under /metrics.
+    #[arg(long, value_name = "IP:PORT")]
+    http: Option<SocketAddr>,
+
+    #[command(flatten)]
+    connection: Connection,
+
+    #[command(flatten)]
+    source: SourceCredentials,
+}
+
+/// Runs the command.
+pub fn run(args: &Args) -> Result<(), Failure> {
+    let primary = addresses(&args.from)?;
+    let Some(path) = args.state.as_ref().filter(|_| !args.check) else {
+        return block_on(async { comparison::check(&connect(args, &primary).await?).await });
+    };
+    let state = Arc::new(State::open(path)?);
+    let follow = async { survey::run(args, connect(args, &primary).await?, &state).await };
+    let work = async {
+        tokio::select! {
+            outcome = follow => outcome,
+            outcome = metrics::serve(args.http, &state) => outcome,
+            outcome = state.keep_saving() => outcome,
+        }
+    };
+    let outcome = if args.ends() { block_on(work) } else { block_on(until_signal(work)) };
+    outcome.and(state.save())
+}
+
+impl Args {
+    fn ends(&self) -> bool {
+        self.once || self.check || self.repair
+    }
+}
+
+/// The addresses in a URL, as a client takes them. No error shows the URL, which may hold a secret.
+fn addresses(url: &str) -> Result<String, Failure> {
+    match url.trim_end_matches('/').split_once("://") {
+        Some(("vicinal" | "vicinals", rest)) if rest.contains(['@', '?', '/', '#']) => {
+            Err(Failure::new(
+                "--from takes only hosts and ports; give a key by --from-key-file, and a database by --database",
+            ))
+        }
+        Some(("vicinal", rest)) => Ok(rest.to_owned()),
+        Some(("vicinals", rest)) => Ok(format!("https://{}", rest.replace(',', ",https://"))),
+        _ => Err(Failure::new("--from names no known source; write vicinal://HOST:PORT")),
+    }
+}
+
+async fn connect(args: &Args, primary: &str) -> Result<Sites, Failure> {
+    let Connection { address, database, compress, credentials } = &args.connection;
+    let from = args.source.builder(credentials)?;
+    let from = if *compress { from.compress() } else { from };
+    let (to, mut said) = (args.connection.builder()?, String::new());
+    loop {
+        match tokio::try_join!(Site::connect(&from, primary), Site::connect(&to, address)) {
+            Err(error) if error.code() == vicinal_client::Code::Unavailable && !args.ends() => {
+                if std::mem::replace(&mut said, error.to_string()) != said {
+                    output::note(format_args!("waiting: {error}"));
+                }
+                tokio::time::sleep(TICK).await;
+            }
+            Err(error) => return Err(error.into()),
+            Ok((primary, standby)) if primary.id == standby.id => {
+                return Err(Failure::new(
+                    "--from and --address lead to the same cluster; give the standby as --address",
+                ));
+            }
+            Ok((primary, standby)) => {
+                return Ok(Sites { primary, standby, database: database.clone() });
+            }
+        }
+    }
+}

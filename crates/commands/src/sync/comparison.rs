@@ -1,0 +1,184 @@
+//! Compares all rows of a collection and its copy.
+//!
+//! Exports have no order, so the copy's rows are held as digests, at 17 bytes each. A scroll would
+//! need no memory, but it rounds cosine vectors and is not of one moment.
+
+use super::site::{Place, Sites};
+use super::writing::{Writer, places};
+use super::{TICK, declaration};
+use std::collections::HashSet;
+use std::hash::{Hash as _, Hasher as _};
+use vicinal_client::{Apply, Code, Cursor, Export, Result, Rows};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+use vicinal_terminal::tenant::Keyed;
+use xxhash_rust::xxh3::Xxh3Default;
+
+/// The rows of a copy.
+struct Digests {
+    /// The hashes of each row's name and of the whole row, sorted.
+    all: Vec<[u64; 2]>,
+    /// Whether the primary has the same row.
+    is_matched: Vec<bool>,
+}
+
+/// Writes what differs, and returns the cursor of the rows. None if the original has lost its name.
+pub(super) async fn mend(sites: &Sites, place: &Place, id: u32) -> Result<Option<Cursor>> {
+    let writer = Writer::new(sites.standby.collection(place)).await?;
+    let mut digests = Digests::of(sites.standby.export(place).await?, &writer).await?;
+    let mut export = sites.primary.export(place).await?;
+    if !sites.primary.has(place, id).await? {
+        return Ok(None);
+    }
+    let (cursor, mut written, mut deleted) = (export.cursor()?, 0, 0);
+    let all = output::count(export.row_count());
+    output::note(format_args!("{place}: reading all {all} rows"));
+    while let Some(rows) = export.next_page().await? {
+        let new = places(&rows, |row| {
+            digests.all.is_empty() || !digests.mark(digest(&writer, &rows, row))
+        });
+        writer.upsert(&rows, &new).await?;
+        written += new.len();
+    }
+    if digests.is_matched.contains(&false) {
+        // A row that was written just now has another digest than before.
+        let is_surplus =
+            |of| digests.all.binary_search(&of).is_ok_and(|at| !digests.is_matched[at]);
+        let mut export = sites.standby.export(place).await?;
+        while let Some(rows) = export.next_page().await? {
+            let surplus = places(&rows, |row| is_surplus(digest(&writer, &rows, row)));
+            writer.delete(&rows, &surplus).await?;
+            deleted += surplus.len();
+        }
+    }
+    output::note(format_args!("{place}: {written} rows written, {deleted} deleted"));
+    Ok(Some(cursor))
+}
+
+/// `--check`: prints a line for each collection, and for each other difference.
+pub(super) async fn check(sites: &Sites) -> Result<(), Failure> {
+    let [primary, standby] = sites.catalogues().await?;
+    let mut count = 0;
+    for place in primary.collections.keys() {
+        let mut finding = Err("the standby lacks it".to_owned());
+        if standby.collections.contains_key(place) {
+            let start = sites
+                .primary
+                .collection(place)
+                .changes()
+                .next_page()
+                .await
+                .map_err(Failure::new)?
+                .cursor;
+            finding = compare(sites, place, &start).await?;
+            if finding.is_err() {
+                // Writes from just before the start may have been on their way.
+                tokio::time::sleep(2 * TICK).await;
+                finding = compare(sites, place, &start).await?;
+            }
+        }
+        count += u32::from(finding.is_err());
+        output::line(format_args!("{place}: {}", finding.unwrap_or_else(|text| text)))?;
+    }
+    for (alias, target) in
+        primary.aliases.iter().filter(|(at, to)| standby.aliases.get(at) != Some(to))
+    {
+        count += 1;
+        output::line(format_args!("{alias}: on the standby it is no alias of {target}"))?;
+    }
+    for place in standby.collections.keys().filter(|at| !primary.collections.contains_key(at)) {
+        output::line(format_args!("{place}: only on the standby"))?;
+    }
+    let differs =
+        format!("the standby differs in {count} places; let it catch up, or use --repair");
+    if count == 0 { Ok(()) } else { Err(Failure::new(differs)) }
+}
+
+/// Says what is equal, or else what differs. Rows that have changed since `start` are left out.
+async fn compare(sites: &Sites, place: &Place, start: &Cursor) -> Result<Result<String, String>> {
+    if let Some(difference) = compare_declarations(sites, place).await? {
+        return Ok(Err(format!("the declarations differ: {difference}")));
+    }
+    let writer = Writer::new(sites.standby.collection(place)).await?;
+    let mut digests = Digests::of(sites.standby.export(place).await?, &writer).await?;
+    let mut export = sites.primary.export(place).await?;
+    let mut feed = sites.primary.collection(place).changes().after(start.clone());
+    let (mut moving, mut is_caught_up) = (HashSet::new(), false);
+    while !is_caught_up {
+        let page = feed.next_page().await?;
+        is_caught_up = page.is_caught_up;
+        for rows in page.changes.iter().map(|change| &change.rows) {
+            moving.extend((0..rows.len()).map(|row| digest(&writer, rows, row)[0]));
+        }
+    }
+    let (mut equal, mut other, mut missing, mut example) = (0_u64, 0_u64, 0_u64, None);
+    while let Some(rows) = export.next_page().await? {
+        for row in 0..rows.len() {
+            let digest @ [name, _] = digest(&writer, &rows, row);
+            if digests.mark(digest) {
+                equal += 1;
+            } else if !moving.contains(&name) {
+                match digests.all.binary_search_by_key(&name, |of| of[0]) {
+                    Ok(at) => (digests.is_matched[at], other) = (true, other + 1),
+                    Err(_) => missing += 1,
+                }
+                example.get_or_insert_with(|| writer.name(&rows, row));
+            }
+        }
+    }
+    let left = digests.all.iter().zip(digests.is_matched);
+    let surplus =
+        left.filter(|([name, _], is_matched)| !is_matched && !moving.contains(name)).count();
+    let mut text =
+        format!("{equal} rows equal, {other} different, {missing} missing, {surplus} surplus");
+    if let Some((key, id)) = &example {
+        let tenant = key.as_ref().map(|key| format!(" of tenant {}", Keyed::text(key)));
+        text += &format!("; see id {id}{}", tenant.unwrap_or_default());
+    }
+    if !moving.is_empty() {
+        text += &format!("; {} changed during the check, and may differ", moving.len());
+    }
+    Ok(if example.is_none() && surplus == 0 { Ok(text) } else { Err(text) })
+}
+
+async fn compare_declarations(sites: &Sites, place: &Place) -> Result<Option<String>> {
+    let mut spec =
+        declaration::for_standby(sites.primary.collection(place).declaration().await?, place);
+    spec.shards = 0;
+    match sites.standby.database(&place.database).apply(spec.into(), Apply::DryRun).await {
+        Err(error) if error.code() == Code::InvalidArgument => Ok(Some(error.to_string())),
+        applied => Ok(applied?.changes.pop().map(|change| change.field)),
+    }
+}
+
+impl Digests {
+    async fn of(mut export: Export, writer: &Writer) -> Result<Self> {
+        let mut all = Vec::new();
+        while let Some(rows) = export.next_page().await? {
+            all.extend((0..rows.len()).map(|row| digest(writer, &rows, row)));
+        }
+        tokio::task::block_in_place(|| all.sort_unstable());
+        Ok(Self { is_matched: vec![false; all.len()], all })
+    }
+
+    /// Whether the copy has this row of the primary.
+    fn mark(&mut self, digest: [u64; 2]) -> bool {
+        self.all.binary_search(&digest).map(|at| self.is_matched[at] = true).is_ok()
+    }
+}
+
+/// The columns are summed, since their order may differ. Printed floats tell all bits apart.
+fn digest(writer: &Writer, rows: &Rows, row: usize) -> [u64; 2] {
+    let mut name = Xxh3Default::new();
+    writer.name(rows, row).hash(&mut name);
+    let cell = |column: &str| {
+        let mut hash = name.clone();
+        column.hash(&mut hash);
+        match rows.vector_bytes(column, row) {
+            Some(bytes) => bytes.hash(&mut hash),
+            None => format!("{:?}", rows.value(column, row)).hash(&mut hash),
+        }
+        hash.finish()
+    };
+    [name.finish(), rows.column_names().map(cell).fold(0, u64::wrapping_add)]
+}

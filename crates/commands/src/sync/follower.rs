@@ -1,0 +1,131 @@
+//! The task that keeps one collection in step.
+
+use super::declaration::{self, Fit};
+use super::site::{Place, Sites};
+use super::state::{Copied, State};
+use super::writing::Writer;
+use super::{TICK, comparison};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use vicinal_client::{Code, CollectionSpec, Cursor, Result};
+use vicinal_terminal::output;
+use vicinal_types::{Clock as _, SystemClock};
+
+/// A copy that has caught up lets changes gather so long, so that many become one write.
+const GATHERING: Duration = Duration::from_millis(50);
+
+/// The feed tells only of columns. Indexes and settings are looked up so often.
+const DECLARATION_PAUSE: Duration = Duration::from_secs(5);
+
+pub(super) struct Follower {
+    pub(super) sites: Arc<Sites>,
+    pub(super) state: Arc<State>,
+    /// One is needed to compare all rows.
+    pub(super) turns: Arc<Semaphore>,
+    pub(super) place: Place,
+    /// The number of the primary's collection.
+    pub(super) id: u32,
+    /// Whether it ends when it has caught up.
+    pub(super) ends: bool,
+}
+
+pub(super) enum End {
+    InStep,
+    /// The collection has lost its name, or the copy its cursor. The next survey goes on.
+    Moved,
+    /// The copy cannot be changed to the primary's declaration, and must be made anew.
+    Unfit,
+}
+
+impl Follower {
+    pub(super) async fn run(self) -> Result<End> {
+        if let Some(cursor) = self.copy(|copy| copy.cursor.clone()) {
+            return self.follow(cursor.parse()?).await;
+        }
+        // Exports are too costly to begin anew every second.
+        if self.state.known().failures.contains_key(&self.place.to_string()) {
+            tokio::time::sleep(5 * TICK).await;
+        }
+        let turn = self.turns.acquire().await;
+        let spec = self.sites.primary.collection(&self.place).declaration().await?;
+        if let Some(end) = self.declare(spec, &[]).await? {
+            return Ok(end);
+        }
+        let Some(cursor) = comparison::mend(&self.sites, &self.place, self.id).await? else {
+            return Ok(End::Moved);
+        };
+        drop(turn);
+        self.copy(|copy| copy.cursor = Some(cursor.to_string()));
+        self.follow(cursor).await
+    }
+
+    async fn follow(&self, cursor: Cursor) -> Result<End> {
+        let (place, Sites { primary, standby, .. }) = (&self.place, &*self.sites);
+        let (source, mut writer) =
+            (primary.collection(place), Writer::new(standby.collection(place)).await?);
+        let mut feed = source.changes().after(cursor).wait(TICK * u32::from(!self.ends));
+        let (mut declared, mut due) = (None, SystemClock.now());
+        loop {
+            // Asked before the page, so that it has no column of which the feed has not told yet.
+            let mut looked_up = None;
+            if due <= SystemClock.now() {
+                due = SystemClock.now() + DECLARATION_PAUSE;
+                looked_up =
+                    Some(source.declaration().await?).filter(|of| Some(of) != declared.as_ref());
+            }
+            let asked_us = SystemClock.unix_micros();
+            let page = match feed.next_page().await {
+                Err(failure) if failure.earliest_us.is_some() => {
+                    if primary.has(place, self.id).await? {
+                        output::note(format_args!("{place}: all rows are compared: {failure}"));
+                        self.copy(|copy| copy.cursor = None);
+                    }
+                    return Ok(End::Moved);
+                }
+                Err(failure) if failure.error.code() == Code::NotFound && !self.ends => {
+                    return Ok(End::Moved);
+                }
+                page => page?,
+            };
+            // An empty page has waited, and nothing came meanwhile.
+            let seen_us =
+                if page.changes.is_empty() { SystemClock.unix_micros() } else { asked_us };
+            if let Some(spec) = page.declaration.or(looked_up) {
+                if let Some(end) = self.declare(spec.clone(), &page.added_columns).await? {
+                    return Ok(end);
+                }
+                (declared, writer) = (Some(spec), Writer::new(standby.collection(place)).await?);
+            }
+            writer.apply(page.changes).await?;
+            self.copy(|copy| copy.cursor = Some(page.cursor.to_string()));
+            self.state.note(&place.to_string(), None);
+            if page.is_caught_up {
+                self.copy(|copy| (copy.in_step_us, copy.is_whole) = (seen_us, true));
+                if self.ends {
+                    return Ok(End::InStep);
+                }
+                tokio::time::sleep(GATHERING).await;
+            }
+        }
+    }
+
+    /// Gives the copy a declaration. Returns an end if the task cannot go on with it.
+    async fn declare(&self, spec: CollectionSpec, added: &[String]) -> Result<Option<End>> {
+        // The old name of a collection may have become its alias.
+        if spec.name() != self.place.name || !self.sites.primary.has(&self.place, self.id).await? {
+            return Ok(Some(End::Moved));
+        }
+        let cursor = self.copy(|copy| copy.cursor.clone());
+        let news = declaration::News { spec, added, cursor };
+        Ok(match declaration::follow(&self.sites.standby, &self.place, news).await? {
+            Fit::Whole => None,
+            Fit::NotItsRows => self.copy(|copy| copy.cursor.take()).map(|_| End::Moved),
+            Fit::Never => Some(End::Unfit),
+        })
+    }
+
+    fn copy<T>(&self, with: impl FnOnce(&mut Copied) -> T) -> T {
+        with(self.state.known().copies.get_mut(&self.id).expect("it stays while its task runs"))
+    }
+}

@@ -1,0 +1,112 @@
+//! The two clusters, and what they have.
+
+use std::collections::BTreeMap;
+use vicinal_client::{Client, ClientBuilder, Collection, Error, Export, Result};
+
+pub(super) struct Sites {
+    pub(super) primary: Site,
+    pub(super) standby: Site,
+    /// Set if the other databases are left alone.
+    pub(super) database: Option<String>,
+}
+
+pub(super) struct Site {
+    pub(super) client: Client,
+    /// The id of its cluster.
+    pub(super) id: String,
+    builder: ClientBuilder,
+}
+
+/// The full name of a collection or an alias.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Place {
+    pub(super) database: String,
+    pub(super) name: String,
+}
+
+#[derive(Default)]
+pub(super) struct Catalogue {
+    pub(super) databases: Vec<String>,
+    /// With their numbers, which a rename keeps and which no later collection gets.
+    pub(super) collections: BTreeMap<Place, u32>,
+    pub(super) aliases: BTreeMap<Place, Place>,
+}
+
+impl Site {
+    pub(super) async fn connect(builder: &ClientBuilder, address: &str) -> Result<Self> {
+        let client = builder.clone().connect(address).await?;
+        Ok(Self { id: client.cluster_id().await?, client, builder: builder.clone() })
+    }
+
+    pub(super) fn database(&self, name: &str) -> Client {
+        self.client.clone().with_database(name)
+    }
+
+    pub(super) fn collection(&self, place: &Place) -> Collection {
+        self.database(&place.database).collection(&place.name)
+    }
+
+    /// An export gets its own connection, since one that is not read would stall other calls.
+    pub(super) async fn export(&self, place: &Place) -> Result<Export> {
+        let own = Self::connect(&self.builder, self.client.address()).await?;
+        self.expect(&own.id)?;
+        own.collection(place).export().await
+    }
+
+    /// Whether a name still belongs to this collection.
+    pub(super) async fn has(&self, place: &Place, id: u32) -> Result<bool> {
+        let described = self.collection(place).describe().await?;
+        self.expect(&self.client.cluster_id().await?)?;
+        Ok(described.collection_id == id)
+    }
+
+    pub(super) async fn catalogue(&self, only: Option<&str>) -> Result<Catalogue> {
+        let mut all = Catalogue::default();
+        all.databases.extend(self.client.databases().await?.into_iter().map(|of| of.name));
+        all.databases.retain(|name| only.is_none_or(|only| only == name));
+        for database in &all.databases {
+            let place = |name| Place { database: database.clone(), name };
+            let client = self.database(database);
+            for collection in client.list().await? {
+                all.collections.insert(place(collection.name), collection.collection_id);
+            }
+            for alias in client.aliases().await? {
+                all.aliases.insert(place(alias.alias), place(alias.collection));
+            }
+        }
+        self.expect(&self.client.cluster_id().await?).map(|()| all)
+    }
+
+    fn expect(&self, id: &str) -> Result<()> {
+        let reason = "it now leads to another cluster, so nothing more is copied";
+        let other = || Error::Invalid(format!("{}: {reason}", self.client.address()));
+        (id == self.id).then_some(()).ok_or_else(other)
+    }
+}
+
+impl Sites {
+    /// Those of the primary and of the standby.
+    pub(super) async fn catalogues(&self) -> Result<[Catalogue; 2]> {
+        let only = self.database.as_deref();
+        let primary = self.primary.catalogue(only).await?;
+        if primary.databases.is_empty() {
+            let reason =
+                "the primary shows no database; check --database and the rights of its key";
+            return Err(Error::Invalid(reason.to_owned()));
+        }
+        Ok([primary, self.standby.catalogue(only).await?])
+    }
+}
+
+impl Place {
+    /// The name under which the standby keeps what the primary has dropped. It fits 128 bytes.
+    pub(super) fn kept(&self, number: u64) -> Self {
+        Self { database: self.database.clone(), name: format!("{:.100}.kept-{number}", self.name) }
+    }
+}
+
+impl std::fmt::Display for Place {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}/{}", self.database, self.name)
+    }
+}

@@ -1,0 +1,126 @@
+//! The file of `--state`, and the failures that last.
+
+use super::TICK;
+use super::site::Sites;
+use crate::export::replace_file;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+use vicinal_types::{Clock as _, SystemClock};
+
+/// The lag is printed once in so many ticks.
+const REPORT_TICKS: u64 = 10;
+
+pub(super) struct State {
+    path: PathBuf,
+    /// Guards only this value.
+    known: Mutex<Known>,
+    /// Keeps a second process away. The file of the state is replaced, and so cannot carry the lock.
+    _lock: File,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Known {
+    /// The ids of the primary and of the standby.
+    clusters: Vec<String>,
+    /// By the number of the primary's collection.
+    pub(super) copies: BTreeMap<u32, Copied>,
+    /// By the name of the collection. That of the survey has the empty one.
+    #[serde(skip)]
+    pub(super) failures: BTreeMap<String, String>,
+}
+
+/// A collection of the standby that this sync may write.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Copied {
+    /// Its number on the standby.
+    pub(super) id: u32,
+    /// Its name on the primary, unless it is dropped there.
+    pub(super) name: Option<String>,
+    /// It has all changes up to here. Without one, all rows must be compared.
+    pub(super) cursor: Option<String>,
+    /// It has every write before this time, by our own clock. At first it is when copying began.
+    pub(super) in_step_us: u64,
+    /// Whether it has caught up once.
+    pub(super) is_whole: bool,
+}
+
+impl State {
+    pub(super) fn open(path: &Path) -> Result<Self, Failure> {
+        let lock =
+            File::options().create(true).append(true).open(path.with_added_extension("lock"));
+        let lock = lock.map_err(|error| Failure::file(path, error))?;
+        let taken =
+            |error| format!("is another `vicinal sync` using it? Stop that first ({error})");
+        lock.try_lock().map_err(|error| Failure::file(path, taken(error)))?;
+        let known = match std::fs::read(path) {
+            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|_| {
+                Failure::file(path, "it is not the state of a sync; name a new file")
+            })?,
+            Err(error) if error.kind() == ErrorKind::NotFound => Known::default(),
+            Err(error) => return Err(Failure::file(path, error)),
+        };
+        Ok(Self { path: path.to_owned(), known: Mutex::new(known), _lock: lock })
+    }
+
+    pub(super) fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Ties the file to two clusters. The numbers of collections mean nothing in any other.
+    pub(super) fn bind(&self, sites: &Sites) -> Result<(), Failure> {
+        let (mut known, ids) =
+            (self.known(), vec![sites.primary.id.clone(), sites.standby.id.clone()]);
+        if known.clusters != ids && !known.copies.is_empty() {
+            let reason =
+                "it is of another primary or standby; check the addresses, or name a new file";
+            return Err(Failure::file(&self.path, reason));
+        }
+        known.clusters = ids;
+        Ok(())
+    }
+
+    /// Notes how some work has ended. A failure is printed when it is new.
+    pub(super) fn note(&self, name: &str, failure: Option<Failure>) {
+        let Some(failure) = failure else { return drop(self.known().failures.remove(name)) };
+        let before = self.known().failures.insert(name.to_owned(), failure.to_string());
+        if before != Some(failure.to_string()) {
+            output::note(format_args!("waiting: {failure}"));
+        }
+    }
+
+    /// Only the main task saves, so that no older text replaces a newer one.
+    pub(super) fn save(&self) -> Result<(), Failure> {
+        let text = serde_json::to_string_pretty(&*self.known()).map_err(Failure::new)?;
+        replace_file(&self.path, &text)
+    }
+
+    pub(super) async fn keep_saving(&self) -> Result<(), Failure> {
+        for tick in 1_u64.. {
+            tokio::time::sleep(TICK).await;
+            self.save()?;
+            if tick.is_multiple_of(REPORT_TICKS) {
+                let (lags, failing) = (self.lags_s(), self.known().failures.len());
+                let (count, lag) = (lags.len(), lags.into_values().fold(0.0, f64::max));
+                output::note(format_args!(
+                    "lag {lag:.1} s, {count} collections, {failing} failures"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// For each collection of the primary, the most that its copy can be behind.
+    pub(super) fn lags_s(&self) -> BTreeMap<String, f64> {
+        let now = SystemClock.unix_micros();
+        let lag =
+            |of: &Copied| Some((of.name.clone()?, now.saturating_sub(of.in_step_us) as f64 / 1e6));
+        self.known().copies.values().filter_map(lag).collect()
+    }
+}

@@ -1,0 +1,240 @@
+//! Gives each collection of the primary a copy of the same name, and a task that follows it.
+
+use super::follower::{End, Follower};
+use super::site::{Catalogue, Place, Sites};
+use super::state::{Copied, State};
+use super::{Args, TICK, declaration};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
+use vicinal_client::{Cursor, Error};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+use vicinal_types::{Clock as _, SystemClock};
+
+/// Collections that are copied at once. A server allows 16 exports, and others need some too.
+const COMPARISONS_MAX: usize = 4;
+
+struct Survey<'a> {
+    args: &'a Args,
+    sites: Arc<Sites>,
+    state: &'a Arc<State>,
+    turns: Arc<Semaphore>,
+    /// By the number of the primary's collection.
+    tasks: BTreeMap<u32, Task>,
+    /// With `--once`: the collections that have caught up.
+    done: BTreeSet<u32>,
+    standby: Catalogue,
+}
+
+struct Task {
+    place: Place,
+    copy_id: u32,
+    end: JoinHandle<vicinal_client::Result<End>>,
+}
+
+pub(super) async fn run(args: &Args, sites: Sites, state: &Arc<State>) -> Result<(), Failure> {
+    state.bind(&sites)?;
+    if args.repair {
+        state.known().copies.values_mut().for_each(|copy| copy.cursor = None);
+    }
+    let (sites, turns) = (Arc::new(sites), Arc::new(Semaphore::new(COMPARISONS_MAX)));
+    let (tasks, done, standby) = Default::default();
+    let mut survey = Survey { args, sites, state, turns, tasks, done, standby };
+    loop {
+        match survey.sites.catalogues().await {
+            Ok([primary, standby]) => {
+                survey.standby = standby;
+                let outcome = survey.round(&primary).await;
+                survey.note(None, outcome.err())?;
+                if args.ends() && primary.collections.values().all(|id| survey.done.contains(id)) {
+                    return output::line(format_args!(
+                        "{} collections are in step",
+                        survey.done.len()
+                    ));
+                }
+            }
+            Err(error @ Error::Invalid(_)) => return Err(error.into()),
+            Err(error) => survey.note(None, Some(error.into()))?,
+        }
+        if !args.ends() {
+            tokio::time::sleep(TICK).await;
+        }
+    }
+}
+
+impl Survey<'_> {
+    async fn round(&mut self, primary: &Catalogue) -> Result<(), Failure> {
+        let names =
+            BTreeMap::from_iter(primary.collections.iter().map(|(at, id)| (*id, at.to_string())));
+        self.state
+            .known()
+            .copies
+            .iter_mut()
+            .for_each(|(id, copy)| copy.name = names.get(id).cloned());
+        self.state
+            .known()
+            .failures
+            .retain(|of, _| of.is_empty() || names.values().any(|name| name == of));
+        self.reap().await?;
+        for (place, id) in &primary.collections {
+            if !self.tasks.contains_key(id)
+                && !self.done.contains(id)
+                && let Err(failure) = self.start(place, *id).await
+            {
+                self.note(Some(place), Some(failure))?;
+            }
+        }
+        self.reap().await?;
+        for (alias, target) in &primary.aliases {
+            // An alias must not lead to half a copy.
+            let copy = primary.collections.get(target).and_then(|id| self.copy(*id));
+            let is_ready =
+                copy.is_some_and(|of| of.is_whole && self.place_of(of.id).as_ref() == Some(target));
+            if is_ready
+                && self.standby.aliases.get(alias) != Some(target)
+                && self.vacate(alias).await?
+            {
+                let client = self.sites.standby.database(&alias.database);
+                client.set_alias(&alias.name, &target.name).await?;
+            }
+        }
+        for name in primary.databases.iter().filter(|name| !self.standby.databases.contains(name)) {
+            if primary.collections.keys().all(|place| place.database != *name) {
+                self.sites.standby.client.create_database(name).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A failure ends `--once`. Otherwise the work is tried again, and the rest goes on.
+    fn note(&self, place: Option<&Place>, failure: Option<Failure>) -> Result<(), Failure> {
+        let start = place.map(|place| format!("{place}: ")).unwrap_or_default();
+        match failure.map(|failure| Failure::new(format!("{start}{failure}"))) {
+            Some(failure) if self.args.ends() => return Err(failure),
+            failure => self.state.note(start.trim_end_matches(": "), failure),
+        }
+        Ok(())
+    }
+
+    /// Takes the tasks that have ended or have lost their copy. With `--once` it waits for all.
+    async fn reap(&mut self) -> Result<(), Failure> {
+        let is_lost = |of: &Task| self.standby.collections.get(&of.place) != Some(&of.copy_id);
+        self.tasks.extract_if(.., |_, task| is_lost(task)).for_each(|(_, task)| task.end.abort());
+        let has_ended = |_: &u32, task: &mut Task| self.args.ends() || task.end.is_finished();
+        for (id, task) in Vec::from_iter(self.tasks.extract_if(.., has_ended)) {
+            match task.end.await.expect("a follower does not panic") {
+                Ok(End::InStep) => drop(self.done.insert(id)),
+                Ok(End::Moved) => {}
+                Ok(End::Unfit) => {
+                    self.vacate(&task.place).await?;
+                    self.state.known().copies.remove(&id);
+                }
+                Err(error) => self.note(Some(&task.place), Some(error.into()))?,
+            }
+        }
+        Ok(())
+    }
+
+    fn copy(&self, id: u32) -> Option<Copied> {
+        self.state.known().copies.get(&id).cloned()
+    }
+
+    fn place_of(&self, copy_id: u32) -> Option<Place> {
+        self.standby.collections.iter().find(|(_, id)| **id == copy_id).map(|(at, _)| at.clone())
+    }
+
+    async fn start(&mut self, place: &Place, id: u32) -> Result<(), Failure> {
+        let own = self.copy(id).and_then(|copy| self.place_of(copy.id));
+        if own.as_ref() != Some(place) {
+            if !self.vacate(place).await? {
+                return Ok(());
+            }
+            // Aliases that the primary has dropped may hold the name, or hold the copy in its database.
+            let leaves = |of: &Place| Some(of) == own.as_ref() && of.database != place.database;
+            for (alias, _) in
+                self.standby.aliases.extract_if(.., |alias, of| alias == place || leaves(of))
+            {
+                self.sites.standby.database(&alias.database).drop_alias(&alias.name).await?;
+            }
+            match own {
+                Some(own) => self.rename(&own, place).await?,
+                None => self.claim(place, id).await?,
+            }
+        }
+        let follower = Follower {
+            sites: Arc::clone(&self.sites),
+            state: Arc::clone(self.state),
+            turns: Arc::clone(&self.turns),
+            place: place.clone(),
+            id,
+            ends: self.args.ends(),
+        };
+        let (copy_id, end) = (self.standby.collections[place], tokio::spawn(follower.run()));
+        self.tasks.insert(id, Task { place: place.clone(), copy_id, end });
+        Ok(())
+    }
+
+    /// Moves the copy of another collection away from a name. False while its task still writes there.
+    async fn vacate(&mut self, place: &Place) -> Result<bool, Failure> {
+        if self.tasks.values().any(|task| task.place == *place) {
+            return Ok(false);
+        }
+        let is_copy = |id: &u32| self.state.known().copies.values().any(|copy| copy.id == *id);
+        if let Some(id) = self.standby.collections.get(place).copied().filter(is_copy) {
+            self.rename(place, &place.kept(id.into())).await?;
+        }
+        Ok(true)
+    }
+
+    async fn rename(&mut self, from: &Place, to: &Place) -> Result<(), Failure> {
+        self.sites.standby.collection(from).move_to(&to.database, &to.name).await?;
+        output::note(format_args!("{from}: the standby's copy is now named {to}"));
+        self.standby = self.sites.standby.catalogue(self.sites.database.as_deref()).await?;
+        Ok(())
+    }
+
+    /// Makes or takes over a collection. The file names it before it gets its first row.
+    async fn claim(&mut self, place: &Place, id: u32) -> Result<(), Failure> {
+        let Sites { primary, standby, .. } = &*self.sites;
+        let mut cursor = None;
+        if self.standby.collections.contains_key(place) {
+            let rows = standby.collection(place).describe().await?.rows;
+            cursor = self.restored(place, rows).await?;
+            if rows > 0 && cursor.is_none() && !self.args.overwrite {
+                return Err(Failure::new(format!(
+                    "the standby has {rows} rows here that this sync did not copy; name the --snapshot that has exactly these, or give --overwrite to replace them"
+                )));
+            }
+        } else {
+            let spec =
+                declaration::for_standby(primary.collection(place).declaration().await?, place);
+            let made = standby.database(&place.database).create(spec.into()).await?;
+            self.standby.collections.insert(place.clone(), made);
+        }
+        let (name, in_step_us) = (Some(place.to_string()), SystemClock.unix_micros());
+        let copy = Copied {
+            id: self.standby.collections[place],
+            name,
+            cursor,
+            in_step_us,
+            is_whole: false,
+        };
+        self.state.known().copies.insert(id, copy);
+        self.state.save()
+    }
+
+    /// The cursor of a collection in the snapshot, if it has so many rows there.
+    async fn restored(&self, place: &Place, rows: u64) -> Result<Option<String>, Failure> {
+        let Some(id) = &self.args.snapshot else { return Ok(None) };
+        let store = self.args.store.as_deref().unwrap_or_default();
+        let all = self.sites.standby.client.list_snapshots(store).await?;
+        let missing =
+            || Failure::new(format!("the store has no snapshot with the id `{id}`; check --store"));
+        let mut parts = all.into_iter().find(|of| of.id == *id).ok_or_else(missing)?.collections;
+        parts.retain(|of| of.database == place.database && of.collection == place.name);
+        let part = parts.pop().filter(|of| of.rows == rows && !of.cursor.is_empty());
+        Ok(part.map(|of| Cursor(of.cursor).to_string()))
+    }
+}

@@ -1,0 +1,399 @@
+//! The feed: pages of the rows that were written and deleted behind a cursor.
+
+use super::Reading;
+use super::feed_cursor::{FeedCursor, redeclared};
+use super::past::{passing, time_text};
+use crate::catalogue::Member;
+use crate::handle::CollectionHandle;
+use crate::request::{Collection, Done};
+use std::sync::Arc;
+use vicinal_filter::RowFilter;
+use vicinal_segment::{
+    AnswerMemory, AnswerRoom, CompiledFilter, Size, Source, Wanted, bring, fetch, fetch_keys,
+};
+use vicinal_shard::{FeedMark, ListedChange, Listing, ListingScope, Moment, Shard};
+use vicinal_tier::{Caching, Fetcher, Reach};
+use vicinal_types::{Cancel, Error, Ids, Result, RowBatch, ShardId, SlotRange, limits};
+
+/// Roughly how long a full page takes. It is enough to send the work to a pool.
+const PAGE_NANOS: u64 = 4_000_000;
+
+/// The most bytes of a change beside its rows, and of each of its columns beside the name.
+const CHANGE_BYTES: usize = 48;
+const COLUMN_BYTES: usize = 24;
+
+/// A row takes at least this much of a page, also one that does not pass. That bounds the page's work.
+const ROW_BYTES_MIN: usize = 12;
+
+/// Changes that are filtered at once.
+const STEP: usize = 256;
+
+/// Where a feed begins.
+#[derive(Clone, Debug)]
+pub enum FeedStart {
+    /// Behind every write so far. The page has only a cursor.
+    Now,
+    /// Behind a moment, in microseconds since 1970. The page has only a cursor.
+    Since(u64),
+    /// Behind a cursor.
+    After(FeedCursor),
+}
+
+/// Asks for a page of the feed.
+#[derive(Clone, Debug)]
+pub struct Changes {
+    /// Where it begins.
+    pub start: FeedStart,
+    /// Only rows that pass. One that stops passing comes as deleted.
+    pub filter: Option<RowFilter>,
+    /// None means all.
+    pub columns: Vec<String>,
+    /// The size of a page of the whole collection, unless one row is larger.
+    pub bytes_max: usize,
+}
+
+/// A page of the feed.
+#[derive(Debug)]
+pub struct ChangesPage {
+    /// The declaration that its rows have.
+    pub collection: Arc<Collection>,
+    /// The columns that were added since the cursor. None if no column has changed.
+    pub added_columns: Option<Vec<String>>,
+    /// Those of one shard are in order.
+    pub changes: Vec<RowChange>,
+    /// Where the shards that were read go on.
+    pub cursor: FeedCursor,
+    /// Whether it ends behind all that they had applied when it began.
+    pub is_caught_up: bool,
+    /// The memory of the rows, to be kept until they are sent.
+    pub memory: AnswerMemory,
+}
+
+/// What one write did, or a part of that.
+#[derive(Debug)]
+pub struct RowChange {
+    /// The shard that has the rows now, and the write's index.
+    pub position: (ShardId, u64),
+    /// The write's time.
+    pub micros: u64,
+    /// Its rows.
+    pub what: Changed,
+}
+
+/// The rows of a [`RowChange`].
+#[derive(Debug)]
+pub enum Changed {
+    /// Whole rows.
+    Written(RowBatch),
+    /// Ids, and their tenants if there is a shard key.
+    Deleted(Ids, Option<Ids>),
+}
+
+/// A page while it is filled.
+struct Pager<'a> {
+    collection: &'a Collection,
+    filter: Option<&'a CompiledFilter>,
+    /// The columns of deleted rows, and of written ones.
+    wanted: [Wanted<'a>; 2],
+    fetcher: &'a Fetcher,
+    room: AnswerRoom,
+    bytes_left: usize,
+    changes: Vec<RowChange>,
+}
+
+/// A change as this reader sees it.
+#[derive(Clone, Copy)]
+struct Seen<'a> {
+    /// Its place among the changes behind the mark.
+    at: usize,
+    /// Its write, and whether the row is written. Neighbours that agree in these share a [`RowChange`].
+    group: (u64, bool),
+    source: Source<'a>,
+}
+
+impl CollectionHandle {
+    /// Reads a page of the feed. Only a fresh replica may refuse a cursor for good, and another may have
+    /// a longer past. Such a refusal has [`Error::earliest_micros`].
+    pub fn changes(&self, asked: Changes, cancel: Cancel, done: Done<ChangesPage>) {
+        let (reading, filter) = match self.feed_reading(asked.filter.as_ref()) {
+            Ok(both) => both,
+            Err(error) => return done(Err(error)),
+        };
+        let handle = self.clone();
+        let read = move |reading: &Reading, cancel: &Cancel| {
+            handle.read_changes(reading, &asked, filter.as_ref(), cancel)
+        };
+        self.engine.read_columns(reading, (PAGE_NANOS, false), cancel, done, read);
+    }
+
+    /// Whether this node's replicas have moved on from a cursor. None if it lacks some, and the others have not.
+    pub fn has_passed(&self, cursor: &FeedCursor) -> Option<bool> {
+        let live = self.live().ok()?;
+        let mut has_passed = Some(false);
+        for member in live.shards.members() {
+            match (cursor.mark(member.slots), &member.opened) {
+                (Some(mark), Ok(shard)) if end_of(shard) > mark.last_whole() => return Some(true),
+                (Some(_), Err(_)) => has_passed = None,
+                (Some(_) | None, _) => {}
+            }
+        }
+        (live.info.schema_version > cursor.schema_version).then_some(true).or(has_passed)
+    }
+
+    /// The filter leaves out the expiry of rows, since a row comes as deleted when the server deletes it.
+    fn feed_reading(
+        &self,
+        filter: Option<&RowFilter>,
+    ) -> Result<(Reading, Option<CompiledFilter>)> {
+        if self.engine.history_keep().is_zero() {
+            return Err(Error::invalid(
+                "the feed needs the past, and history.keep_s is 0; set it to the longest pause of a reader",
+            ));
+        }
+        let (reading, now) = (self.reading(filter, false)?, self.resources().clock.unix_micros());
+        let ruled = self.ruled(&reading.live, filter)?;
+        let compile = |filter| CompiledFilter::new(&reading.live.info.spec.schema, filter, now);
+        let filter = ruled.as_ref().or(filter).map(compile).transpose()?;
+        if filter.as_ref().is_some_and(CompiledFilter::tests_words) {
+            return Err(Error::invalid(
+                "the filter and the row rule of a feed cannot test words, since the past has no index",
+            ));
+        }
+        Ok((reading.without_filter(), filter))
+    }
+
+    fn read_changes(
+        &self,
+        reading: &Reading,
+        asked: &Changes,
+        filter: Option<&CompiledFilter>,
+        cancel: &Cancel,
+    ) -> Result<ChangesPage> {
+        let (info, shards) = (&reading.live.info, &reading.live.shards);
+        let schema = &info.spec.schema;
+        let mut marks = self.first_marks(reading, asked)?;
+        // The shard that is furthest behind goes first, so none starves.
+        marks.sort_by_key(|(_, mark)| mark.micros);
+        let all = asked.columns.is_empty().then(|| "**".to_owned());
+        let names = asked
+            .columns
+            .iter()
+            .cloned()
+            .chain(all)
+            .chain(schema.shard_key().map(|of| of.name.clone()));
+        // The past may have far rows of a collection that is near by now.
+        let own = Fetcher::new(self.engine.background().tiers(), Reach::Store, cancel.clone());
+        let shard_count =
+            reading.keys.as_ref().map_or(usize::MAX, Vec::len).clamp(1, info.shard_count);
+        let mut pager = Pager {
+            collection: info,
+            filter,
+            wanted: [
+                Wanted::new(schema, &[])?,
+                Wanted::new(schema, &Vec::from_iter(names))?.lossless(),
+            ],
+            fetcher: reading.fetcher.as_deref().unwrap_or(&own),
+            room: self.resources().room().unbounded(),
+            bytes_left: (asked.bytes_max * marks.len()).div_ceil(shard_count),
+            changes: Vec::new(),
+        };
+        let cursor = if let FeedStart::After(cursor) = &asked.start { Some(cursor) } else { None };
+        let mut is_caught_up = true;
+        for (member, mark) in &mut marks {
+            let shard = shards.shard(member)?;
+            let end = end_of(shard);
+            if cursor.is_some() && pager.bytes_left > 0 {
+                cancel.check()?;
+                let listing = shard.files().changes(*mark, self.scope(info, member, asked))?;
+                let listing =
+                    listing.ok_or_else(|| refusal(shard, "the cursor is out of reach"))?;
+                if !listing.knows(*mark) {
+                    return Err(refusal(shard, OTHER_HISTORY));
+                }
+                *mark = pager.add(member.group, &listing, *mark)?;
+            }
+            is_caught_up &= mark.last_whole() >= end;
+        }
+        if reading.lacks_columns() {
+            return Err(redeclared());
+        }
+        let is_added = |id| cursor.is_some_and(|of| id > of.last_column);
+        let added = schema.columns().iter().filter(|of| is_added(of.id)).map(|of| of.name.clone());
+        let marks = marks.into_iter().map(|(member, mark)| (member.slots, mark)).collect();
+        Ok(ChangesPage {
+            collection: Arc::clone(info),
+            added_columns: cursor
+                .is_none_or(|of| of.schema_version < info.schema_version)
+                .then(|| added.collect()),
+            memory: pager.room.check()?,
+            changes: pager.changes,
+            cursor: FeedCursor::new(&self.engine, (info.id, info.schema_version, schema), marks),
+            is_caught_up,
+        })
+    }
+
+    /// The shards that the filter reaches, and where each begins.
+    fn first_marks<'a>(
+        &self,
+        reading: &'a Reading,
+        asked: &Changes,
+    ) -> Result<Vec<(&'a Member, FeedMark)>> {
+        let (info, shards) = (&reading.live.info, &reading.live.shards);
+        let is_reached = |member: &&Member| {
+            reading.keys.as_ref().is_none_or(|keys| {
+                keys.iter().any(|key| member.slots.contains(SlotRange::slot_of(key.hash())))
+            })
+        };
+        let first = |member: &'a Member| {
+            let shard = shards.shard(member)?;
+            let at = |moment: Option<Moment>| {
+                shard.files().mark_at(moment, self.scope(info, member, asked))
+            };
+            let (mark, cause) = match &asked.start {
+                FeedStart::Now => (at(None)?, "the past has just ended"),
+                FeedStart::Since(micros) => {
+                    (at(Some(self.engine.moment(*micros)?))?, "the moment is out of reach")
+                }
+                FeedStart::After(of)
+                    if of.origin != (self.engine.identity().cluster_id, info.id) =>
+                {
+                    (None, "the cursor is of another collection or cluster")
+                }
+                FeedStart::After(of) if of.schema_version > info.schema_version => {
+                    (None, OTHER_HISTORY)
+                }
+                FeedStart::After(of) => (
+                    of.mark(member.slots),
+                    "the cursor lacks a shard, as does one for other tenants or from a partial export",
+                ),
+            };
+            Ok((member, mark.ok_or_else(|| refusal(shard, cause))?))
+        };
+        shards.members().iter().filter(is_reached).map(first).collect()
+    }
+
+    fn scope<'a>(
+        &'a self,
+        info: &'a Collection,
+        member: &Member,
+        asked: &Changes,
+    ) -> ListingScope<'a> {
+        let (schema, budget) = (&info.spec.schema, self.engine.background().budget());
+        ListingScope {
+            slots: member.slots,
+            splits: member.splits,
+            schema,
+            rows_max: asked.bytes_max / ROW_BYTES_MIN,
+            budget,
+        }
+    }
+}
+
+impl Pager<'_> {
+    /// Adds as many changes behind a mark as fit, and returns the mark behind them.
+    fn add(&mut self, shard: ShardId, listing: &Listing, mark: FeedMark) -> Result<FeedMark> {
+        let all = listing.behind(mark);
+        let some = &all
+            [..all.len().min(self.bytes_left.div_ceil(ROW_BYTES_MIN)).min(limits::WRITE_ROWS_MAX)];
+        let (mut seen, mut count) = self.see(listing, some)?;
+        // The sizes of far values are known only when they have come.
+        let sources = Vec::from_iter(seen.iter().filter(|of| of.group.1).map(|of| of.source));
+        let brought = bring(
+            &sources,
+            &|id| self.wanted[1].has(id),
+            self.bytes_left,
+            (self.fetcher, Caching::Both),
+        )?;
+        let (mut copies, mut bytes) = (brought.sources(&sources).into_iter(), 0);
+        for at in 0..seen.len() {
+            let source = if seen[at].group.1 { copies.next() } else { Some(seen[at].source) };
+            seen[at].source = source.unwrap_or(seen[at].source);
+            let more = bytes + self.size(&seen[..=at]);
+            if source.is_none() || more > self.bytes_left && (at > 0 || !self.changes.is_empty()) {
+                count = seen[at].at;
+                seen.truncate(at);
+                break;
+            }
+            bytes = more;
+        }
+        self.bytes_left = if count < all.len() {
+            0
+        } else {
+            self.bytes_left.saturating_sub(bytes.max(count * ROW_BYTES_MIN))
+        };
+        if self.room.take([Size::of_bytes(bytes)].into_iter()) {
+            for same in seen.chunk_by(|a, b| a.group == b.group) {
+                let index = same[0].group.0;
+                self.changes.push(RowChange {
+                    position: (shard, index),
+                    micros: listing.micros_at(index),
+                    what: self.fetch(same),
+                });
+            }
+        }
+        Ok(if count == 0 && !all.is_empty() { mark } else { listing.advance(mark, count) })
+    }
+
+    /// Filters the first changes until they fill the page. Also returns how many it has looked at.
+    fn see<'l>(
+        &self,
+        listing: &'l Listing,
+        changes: &[ListedChange],
+    ) -> Result<(Vec<Seen<'l>>, usize)> {
+        let (mut seen, mut bytes) = (Vec::new(), 0);
+        for (first, step) in (0..).step_by(STEP).zip(changes.chunks(STEP)) {
+            let rows = Vec::from_iter(step.iter().flat_map(|of| listing.rows(of)));
+            let passes = passing(self.filter, &rows)?;
+            for (at, change) in step.iter().enumerate() {
+                let [earlier, later] =
+                    [2 * at, 2 * at + 1].map(|at| rows[at].filter(|_| passes[at]));
+                let Some(source) = later.or(earlier) else { continue };
+                seen.push(Seen { at: first + at, group: (change.index, later.is_some()), source });
+                bytes += self.size(&seen);
+                if bytes > self.bytes_left {
+                    return Ok((seen, first + at + 1));
+                }
+            }
+        }
+        Ok((seen, changes.len()))
+    }
+
+    /// What the last of some changes adds to the page.
+    fn size(&self, seen: &[Seen<'_>]) -> usize {
+        let (last, before) = seen.split_last().expect("there is one");
+        let (wanted, columns) =
+            (&self.wanted[usize::from(last.group.1)], self.collection.spec.schema.columns());
+        let bytes = wanted.size(last.source).most();
+        if before.last().is_some_and(|of| of.group == last.group) {
+            return bytes;
+        }
+        let named = columns.iter().filter(|of| of.is_shard_key || wanted.has(of.id));
+        bytes + CHANGE_BYTES + named.map(|of| of.name.len() + COLUMN_BYTES).sum::<usize>()
+    }
+
+    fn fetch(&self, same: &[Seen<'_>]) -> Changed {
+        let (schema, sources) = (&self.collection.spec.schema, same.iter().map(|of| of.source));
+        let rows = fetch(schema, &self.wanted[usize::from(same[0].group.1)], sources.clone());
+        match same[0].group.1 {
+            true => Changed::Written(rows),
+            false => {
+                Changed::Deleted(rows.ids, schema.shard_key().map(|key| fetch_keys(key, sources)))
+            }
+        }
+    }
+}
+
+const OTHER_HISTORY: &str =
+    "the cursor is of another history, as after a recovery that has lost writes";
+
+/// The index up to which a shard shows its writes.
+fn end_of(shard: &Shard) -> u64 {
+    shard.view().ends[0].index
+}
+
+fn refusal(shard: &Shard, cause: &str) -> Error {
+    let earliest = shard.files().past_figures().earliest_micros;
+    let reach = if earliest == 0 { "its first write".to_owned() } else { time_text(earliest) };
+    Error::invalid(format!("{cause}, and the collection's past goes back to {reach}; export the rows, and go on from the export's cursor"))
+        .reaching_back_to(earliest)
+}

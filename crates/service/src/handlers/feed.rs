@@ -1,0 +1,115 @@
+//! A page of the feed, and the wait for its first change.
+
+use super::Service;
+use crate::convert;
+use std::time::{Duration, Instant};
+use tokio::sync::{Semaphore, TryAcquireError};
+use vicinal_api::v1;
+use vicinal_config::Config;
+use vicinal_engine::FeedCursor;
+use vicinal_gate::{Call, Tokens};
+use vicinal_types::{Error, Result};
+
+const WAIT_MS_MAX: u32 = 60_000;
+
+/// How often a waiting call looks at this node's replicas. Writers then need not know of readers.
+const LOOK: Duration = Duration::from_millis(20);
+
+/// After so many looks it reads anyway, since a replica that is cut off shows no change.
+const LOOKS_MAX: u32 = 50;
+
+/// The same if this node lacks a replica.
+const BLIND_LOOKS_MAX: u32 = 3;
+
+/// Bounds the calls that wait, to a quarter of all requests. It is closed when the server stops.
+pub(super) struct FeedWaits(Semaphore);
+
+impl FeedWaits {
+    pub(super) fn new(config: &Config) -> Self {
+        Self(Semaphore::new(config.limits.max_requests.div_ceil(4)))
+    }
+}
+
+impl Service {
+    /// Lets the calls answer that wait for a change, so that they hold up no shutdown.
+    pub fn end_waits(&self) {
+        self.feed_waits.0.close();
+    }
+
+    pub(crate) async fn changes(
+        &self,
+        call: &Call,
+        mut request: v1::ChangesRequest,
+    ) -> Result<v1::ChangesResponse> {
+        if call.forwarded().is_some() {
+            return self.read(call, request).await;
+        }
+        let (clock, wait_ms) = (&self.local.clock, request.wait_ms);
+        if wait_ms > WAIT_MS_MAX {
+            return Err(Error::invalid(format!(
+                "wait_ms is {wait_ms}, the limit is {WAIT_MS_MAX}; ask again for a longer wait"
+            )));
+        }
+        let since =
+            convert::moment_in(request.since_us, request.ago_us.take(), clock.unix_micros())?;
+        request.since_us = since.map(convert::micros_out);
+        let time_left = call.cancel(clock, 0, None).cancel().time_left();
+        let end =
+            clock.now() + Duration::from_millis(wait_ms.into()).min(time_left - time_left / 5);
+        let mut declaration = None;
+        let page = loop {
+            let time_us = convert::micros_out(clock.unix_micros());
+            let mut page =
+                v1::ChangesResponse { time_us, ..self.read(call, request.clone()).await? };
+            self.auth.lease(&call.place().record, Tokens::MustStayValid).check().await?;
+            // A read without a cursor only finds one.
+            let has_news = !request.cursor.is_empty()
+                && (!page.changes.is_empty() || !page.is_caught_up || page.declaration.is_some());
+            declaration = page.declaration.take().or(declaration);
+            (request.cursor, request.since_us) = (page.cursor.clone(), None);
+            if has_news || page.is_caught_up && !self.await_change(call, &request, end).await? {
+                break v1::ChangesResponse { declaration, ..page };
+            }
+        };
+        let ids = page.changes.iter().filter_map(|change| match change.what.as_ref()? {
+            v1::row_change::What::Written(rows) => rows.ids.as_ref(),
+            v1::row_change::What::Deleted(rows) => rows.ids.as_ref(),
+        });
+        call.note_rows(ids.map(|ids| convert::ids_of(Some(ids)).len() as u64).sum());
+        self.local.fits(page)
+    }
+
+    /// Waits until another read is worth it. False if the time is over.
+    async fn await_change(
+        &self,
+        call: &Call,
+        request: &v1::ChangesRequest,
+        end: Instant,
+    ) -> Result<bool> {
+        let left = || end.saturating_duration_since(self.local.clock.now());
+        let _permit = match self.feed_waits.0.try_acquire() {
+            _ if left().is_zero() => return Ok(false),
+            Ok(permit) => permit,
+            Err(TryAcquireError::Closed) => return Ok(false),
+            Err(TryAcquireError::NoPermits) => {
+                let reason = "a quarter of limits.max_requests wait for changes, which is the limit; ask without wait_ms";
+                return Err(Error::exhausted(reason).retry_after(Duration::from_secs(1)));
+            }
+        };
+        let collection =
+            call.granted(&self.local.engine, &request.database, &request.collection)?;
+        let cursor = FeedCursor::decode(&request.cursor)?;
+        for looks in 1..=LOOKS_MAX {
+            tokio::time::sleep(LOOK.min(left())).await;
+            if self.feed_waits.0.is_closed() {
+                return Ok(false);
+            }
+            if left().is_zero()
+                || collection.has_passed(&cursor).unwrap_or(looks >= BLIND_LOOKS_MAX)
+            {
+                break;
+            }
+        }
+        Ok(true)
+    }
+}
