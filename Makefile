@@ -21,7 +21,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -196,8 +196,11 @@ image: ## Builds the container image (IMAGE=vicinal)
 image-gpu: ## Builds the image for GPU nodes (IMAGE=vicinal, -gpu is added)
 	docker build --file deploy/Dockerfile.gpu --tag $(IMAGE)-gpu .
 
-kubernetes-check: ## Checks deploy/kubernetes.yaml against the schemas of Kubernetes (from PyPI)
-	deploy/check-kubernetes.sh
+kubernetes: ## Writes deploy/kubernetes.yaml from the Helm chart (Helm from conda-forge)
+	deploy/check-kubernetes.sh --write
+
+kubernetes-check: program ## Checks the chart against the schemas of Kubernetes, and with three real servers
+	deploy/check-kubernetes.sh $(TESTED)
 
 dashboards-check: program ## Checks the alerts and the dashboard with a real Prometheus (Debian's, if missing)
 	deploy/check-dashboards.sh $(TESTED)

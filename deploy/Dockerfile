@@ -34,7 +34,7 @@ RUN apt-get update -qq \
     && apt-get install -y -qq --no-install-recommends ca-certificates libhwloc15 \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /data --shell /usr/sbin/nologin vicinal \
-    && install -d -o 10001 -g 10001 -m 0700 /data
+    && install -d -o 10001 -g 10001 -m 0700 /data /backups
 COPY --from=build /src/target/dist/vicinal /usr/bin/vicinal
 COPY configs/vicinal.yaml /etc/vicinal/vicinal.yaml
 ENV VICINAL_STORAGE__DIRECTORY=/data \

@@ -11,6 +11,8 @@ x-environment: &environment
   VICINAL_CLUSTER__ADDRESS: 0.0.0.0:7880
   VICINAL_CLUSTER__JOIN: node-1:7880,node-2:7880,node-3:7880
   VICINAL_CLUSTER__SECRET_FILE: /run/secrets/cluster
+  # This volume is lost with the machine. A bucket is not: s3://bucket/prefix.
+  VICINAL_SNAPSHOTS__STORE: /backups
 
 x-node: &node
   image: vicinal
@@ -27,8 +29,10 @@ services:
       VICINAL_CLUSTER__ADVERTISE: node-1:7880
       # The address that clients are told. Use node-1:7878 for clients in this network.
       VICINAL_CLUSTER__ADVERTISE_CLIENT: 127.0.0.1:7878
+      # Only one node takes the backups.
+      VICINAL_SNAPSHOTS__EVERY_S: "3600"
     ports: ["127.0.0.1:7878:7878", "127.0.0.1:7879:7879"]
-    volumes: ["node-1:/data"]
+    volumes: ["node-1:/data", "backups:/backups"]
 
   node-2:
     <<: *node
@@ -37,7 +41,7 @@ services:
       VICINAL_CLUSTER__ADVERTISE: node-2:7880
       VICINAL_CLUSTER__ADVERTISE_CLIENT: 127.0.0.1:7888
     ports: ["127.0.0.1:7888:7878", "127.0.0.1:7889:7879"]
-    volumes: ["node-2:/data"]
+    volumes: ["node-2:/data", "backups:/backups"]
 
   node-3:
     <<: *node
@@ -46,7 +50,7 @@ services:
       VICINAL_CLUSTER__ADVERTISE: node-3:7880
       VICINAL_CLUSTER__ADVERTISE_CLIENT: 127.0.0.1:7898
     ports: ["127.0.0.1:7898:7878", "127.0.0.1:7899:7879"]
-    volumes: ["node-3:/data"]
+    volumes: ["node-3:/data", "backups:/backups"]
 
   # Founds the cluster and writes the first admin key. Later runs change nothing.
   init:
@@ -74,3 +78,4 @@ volumes:
   node-2:
   node-3:
   admin:
+  backups:

@@ -1,11 +1,59 @@
-# A cluster of three nodes on Kubernetes. docs/deploying.md explains it.
-#
-# Push the image to your registry and put its name in place of `image: vicinal`. Then:
-#
-#   vicinal cluster secret | kubectl create secret generic vicinal --from-file=cluster=/dev/stdin
-#   kubectl apply -f deploy/kubernetes.yaml
-#   kubectl exec job/vicinal-init -c key -- cat /admin/admin.key
-
+# Made from deploy/chart by `make kubernetes`. docs/kubernetes.md shows the Secrets that it needs.
+---
+# Only the nodes and the job reach the peer port.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: vicinal
+  labels: {app.kubernetes.io/name: vicinal}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 7878}, {port: 7880}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: vicinal}
+    - ports: [{port: 7878}, {port: 7879}]
+---
+# Three replicas of a shard can do without one.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: vicinal
+  labels: {app.kubernetes.io/name: vicinal}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: vicinal
+  labels: {app.kubernetes.io/name: vicinal}
+data:
+  vicinal.yaml: |
+    cluster:
+      ready_wait_s: 90
+    server:
+      tls:
+        certificate: /etc/vicinal-tls/tls.crt
+        key: /etc/vicinal-tls/tls.key
+---
+# Keeps the first admin key, so that it is not lost with the job's pod.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: vicinal-admin
+  labels: {app.kubernetes.io/name: vicinal}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 1Gi}
+---
 # Gives every pod its name.
 apiVersion: v1
 kind: Service
@@ -28,6 +76,7 @@ metadata:
   name: vicinal
   labels: {app.kubernetes.io/name: vicinal}
 spec:
+  type: ClusterIP
   selector: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
   ports:
     - {name: grpc, port: 7878, targetPort: grpc}
@@ -51,10 +100,13 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
+      annotations:
+        # A server reads its settings only at the start, so a change must replace the pods.
+        checksum/config: "21bcbfac85542cf808e46c9f1ab8f3ecd814107cb1adad615516bd6a9cd4f998"
     spec:
-      # A stop hands over leaderships for at most 2 s, and finishes requests for at most 30 s.
-      terminationGracePeriodSeconds: 45
-      # Otherwise the services above become variables that begin with VICINAL_, as settings do.
+      # The pause, server.shutdown_grace_ms for requests, and 15 s to hand over and close.
+      terminationGracePeriodSeconds: 55
+      # Otherwise the services become variables that begin with VICINAL_, as settings do.
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -62,6 +114,12 @@ spec:
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -74,6 +132,21 @@ spec:
         - name: vicinal
           image: vicinal
           imagePullPolicy: IfNotPresent
+          # All pods of a StatefulSet get the same variables, but only one may take the backups.
+          command:
+            - sh
+            - -c
+            - |
+              if [ "$POD" = vicinal-0 ] && [ -n "$VICINAL_SNAPSHOTS__STORE" ]; then
+                export VICINAL_SNAPSHOTS__EVERY_S=3600
+              fi
+              exec vicinal "$@"
+            - vicinal
+          args: [serve, -c, /etc/vicinal/vicinal.yaml]
+          envFrom:
+            - secretRef:
+                name: vicinal-snapshots
+                optional: true
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -81,18 +154,18 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: VICINAL_CLUSTER__ADDRESS
               value: 0.0.0.0:7880
-            # Other nodes use this name, and clients are told it with the port of gRPC.
             - name: VICINAL_CLUSTER__ADVERTISE
               value: $(POD).vicinal-peers.$(NAMESPACE).svc:7880
-            # Later pods join through these three, so the list stays when you scale up.
+            - name: VICINAL_CLUSTER__ADVERTISE_CLIENT
+              value: $(POD).vicinal-peers.$(NAMESPACE).svc:7878
+            # Later pods join through the first three, so the list stays when you scale up.
             - name: VICINAL_CLUSTER__JOIN
               value: vicinal-0.vicinal-peers:7880,vicinal-1.vicinal-peers:7880,vicinal-2.vicinal-peers:7880
             - name: VICINAL_CLUSTER__SECRET_FILE
               value: /etc/vicinal-secret/cluster
-            # A pod that hears from no leader counts as ready after this time. It must outlast a stale
-            # DNS entry, which can live for 30 s.
-            - name: VICINAL_CLUSTER__READY_WAIT_S
-              value: "90"
+            # Kubernetes copies this label from the machine since 1.35. Without it the zone is empty.
+            - name: VICINAL_CLUSTER__ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
           ports:
             - {name: grpc, containerPort: 7878}
             - {name: http, containerPort: 7879}
@@ -110,17 +183,28 @@ spec:
             timeoutSeconds: 2
           # The server takes its memory budget from the limit.
           resources:
-            requests: {cpu: "1", memory: 4Gi}
-            limits: {memory: 4Gi}
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: "1"
+          # SIGTERM closes the ports, so the Service must have dropped the pod before it.
+          lifecycle:
+            preStop: {exec: {command: [sleep, "10"]}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: config, mountPath: /etc/vicinal, readOnly: true}
+            - {name: tls, mountPath: /etc/vicinal-tls, readOnly: true}
             - {name: secret, mountPath: /etc/vicinal-secret, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
+        - name: config
+          configMap: {name: vicinal}
+        - name: tls
+          secret: {secretName: vicinal-tls, defaultMode: 288}
         - name: secret
           secret: {secretName: vicinal, defaultMode: 288} # 0440
         - name: tmp
@@ -132,28 +216,6 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 20Gi}
----
-# Three replicas of a shard can do without one.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: vicinal
-  labels: {app.kubernetes.io/name: vicinal}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
----
-# Keeps the first admin key, so that it is not lost with the job's pod.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: vicinal-admin
-  labels: {app.kubernetes.io/name: vicinal}
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests: {storage: 1Gi}
 ---
 # Founds the cluster and writes the first admin key. Later runs change nothing.
 apiVersion: batch/v1
@@ -170,6 +232,7 @@ spec:
       labels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: init}
     spec:
       restartPolicy: OnFailure
+      # Otherwise the services become variables that begin with VICINAL_, as settings do.
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
