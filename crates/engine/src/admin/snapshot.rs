@@ -16,6 +16,7 @@ use crate::catalogue::LiveCollection;
 use crate::catalogue::{Member, declaration};
 use crate::handle::CollectionHandle;
 use crate::reads::feed_cursor::FeedCursor;
+use crate::request::Collection;
 use crate::request::notes::CatalogueNotes;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
@@ -294,8 +295,8 @@ impl CollectionHandle {
         let shard_count = u32::try_from(live.places().len()).expect("shards are few");
         // It keeps the name that it was asked for by, even if it was renamed meanwhile.
         let spec = CollectionSpec { name: self.spec.name.clone(), shards: shard_count, ..spec };
-        let cursor =
-            FeedCursor::new(&self.engine, (live.info.id, schema_version, &spec.schema), marks);
+        let declared = Collection { schema_version, spec: spec.clone(), ..(*live.info).clone() };
+        let cursor = FeedCursor::new(&self.engine, &declared, marks);
         let collection = SnapshotCollection {
             cursor: BASE64_STANDARD.encode(cursor.encode()),
             aliases: catalogue.names().aliases_of(live.info.id),

@@ -78,11 +78,7 @@ impl CollectionHandle {
                     FeedMark { index: end.index, micros: end.written_micros, row: None },
                 ))
             });
-        FeedCursor::new(
-            &self.engine,
-            (info.id, info.schema_version, &info.spec.schema),
-            marks.collect(),
-        )
+        FeedCursor::new(&self.engine, info, marks.collect())
     }
 
     /// A reading whose declaration and shards are of the same moment.

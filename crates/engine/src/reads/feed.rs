@@ -13,7 +13,7 @@ use vicinal_segment::{
 };
 use vicinal_shard::{FeedMark, ListedChange, Listing, ListingScope, Moment, Shard};
 use vicinal_tier::{Caching, Fetcher, Reach};
-use vicinal_types::{Cancel, Error, Ids, Result, RowBatch, ShardId, SlotRange, limits};
+use vicinal_types::{Cancel, Error, Ids, Result, RowBatch, Schema, ShardId, SlotRange, limits};
 
 /// Roughly how long a full page takes. It is enough to send the work to a pool.
 const PAGE_NANOS: u64 = 4_000_000;
@@ -111,6 +111,15 @@ struct Seen<'a> {
     source: Source<'a>,
 }
 
+impl Changes {
+    fn wanted<'a>(&self, schema: &'a Schema) -> Result<Wanted<'a>> {
+        let mut names =
+            if self.columns.is_empty() { vec!["**".into()] } else { self.columns.clone() };
+        names.extend(schema.shard_key().map(|of| of.name.clone()));
+        Ok(Wanted::new(schema, &names)?.lossless())
+    }
+}
+
 impl CollectionHandle {
     /// Reads a page of the feed. Only a fresh replica may refuse a cursor for good, and another may have
     /// a longer past. Such a refusal has [`Error::earliest_micros`].
@@ -174,13 +183,7 @@ impl CollectionHandle {
         let mut marks = self.first_marks(reading, asked)?;
         // The shard that is furthest behind goes first, so none starves.
         marks.sort_by_key(|(_, mark)| mark.micros);
-        let all = asked.columns.is_empty().then(|| "**".to_owned());
-        let names = asked
-            .columns
-            .iter()
-            .cloned()
-            .chain(all)
-            .chain(schema.shard_key().map(|of| of.name.clone()));
+
         // The past may have far rows of a collection that is near by now.
         let own = Fetcher::new(self.engine.background().tiers(), Reach::Store, cancel.clone());
         let shard_count =
@@ -188,10 +191,7 @@ impl CollectionHandle {
         let mut pager = Pager {
             collection: info,
             filter,
-            wanted: [
-                Wanted::new(schema, &[])?,
-                Wanted::new(schema, &Vec::from_iter(names))?.lossless(),
-            ],
+            wanted: [Wanted::new(schema, &[])?, asked.wanted(schema)?],
             fetcher: reading.fetcher.as_deref().unwrap_or(&own),
             room: self.resources().room().unbounded(),
             bytes_left: (asked.bytes_max * marks.len()).div_ceil(shard_count),
@@ -227,7 +227,7 @@ impl CollectionHandle {
                 .then(|| added.collect()),
             memory: pager.room.check()?,
             changes: pager.changes,
-            cursor: FeedCursor::new(&self.engine, (info.id, info.schema_version, schema), marks),
+            cursor: FeedCursor::new(&self.engine, info, marks),
             is_caught_up,
         })
     }

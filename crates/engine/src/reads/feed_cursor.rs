@@ -12,9 +12,10 @@
 
 use crate::engine::Engine;
 use crate::paging::cursor::BY_CHANGE;
+use crate::request::Collection;
 use bytes::{Buf as _, BufMut as _};
 use vicinal_shard::FeedMark;
-use vicinal_types::{CollectionId, ColumnId, Error, Result, Schema, SlotRange, Version};
+use vicinal_types::{CollectionId, ColumnId, Error, Result, SlotRange, Version};
 use xxhash_rust::xxh3::xxh3_64;
 
 const HEAD_BYTES: usize = 16 + 3 * 4;
@@ -34,14 +35,14 @@ pub struct FeedCursor {
 impl FeedCursor {
     pub(crate) fn new(
         engine: &Engine,
-        (collection, schema_version, schema): (CollectionId, u32, &Schema),
+        of: &Collection,
         mut marks: Vec<(SlotRange, FeedMark)>,
     ) -> Self {
-        let last_column = schema.columns().iter().map(|of| of.id).max().unwrap_or_default();
+        let last_column = of.spec.schema.columns().iter().map(|of| of.id).max().unwrap_or_default();
         marks.sort_by_key(|(slots, _)| slots.first());
         Self {
-            origin: (engine.identity().cluster_id, collection),
-            schema_version,
+            origin: (engine.identity().cluster_id, of.id),
+            schema_version: of.schema_version,
             last_column,
             marks,
         }

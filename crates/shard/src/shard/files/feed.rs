@@ -158,7 +158,7 @@ impl Files {
     fn gather_past(&self, found: &mut Gathering, scope: ListingScope<'_>) -> Result<()> {
         let past = self.past();
         for of in &past.segments {
-            if !found.meets(of.made) && !found.meets((of.first, of.last)) {
+            if !found.meets(of.made.0..=of.made.1) && !found.meets(of.first..=of.last) {
                 continue;
             }
             let pack = of.pack.as_ref().map(|pack| pack.name.as_str());
@@ -173,10 +173,10 @@ impl Files {
         }
         for of in &past.notes {
             // The first one that is read also has the time at the start.
-            if found.meets((0, of.last)) {
+            if found.meets(0..=of.last) {
                 let notes = read_notes(&*self.disk, &self.path(FileKind::Notes, of.file), of.file)?;
                 found.add_notes(of.previous_micros, &notes);
-                if !found.meets((of.last + 1, u64::MAX)) {
+                if !found.meets(of.last + 1..=u64::MAX) {
                     break;
                 }
             }

@@ -25,7 +25,13 @@ fn a_drop_comes_back_without_a_node_and_erasure_reaches_all_71() {
 #[test]
 fn erasure_reaches_the_store_of_a_cluster_71() {
     let [store, inputs] = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
-    let rig = Rig::start_with(3, vec![("TIERING__STORE", store.path().display().to_string())]);
+    let rig = Rig::start_with(
+        3,
+        vec![
+            ("TIERING__L2_BYTES", (32 << 20).to_string()),
+            ("TIERING__STORE", store.path().display().to_string()),
+        ],
+    );
     load(rig.server(0), inputs.path(), "far");
     rig.until_whole();
     let has_vector = || holders(store.path(), &MARK.to_le_bytes().repeat(2)).pop();

@@ -7,7 +7,7 @@ use super::world::World;
 use crate::crash::world::Row;
 use std::collections::BTreeMap;
 use vicinal_engine::{
-    Changed, Changes, CollectionHandle, Count, ExportPlace, FeedCursor, FeedStart,
+    Changed, Changes, CollectionHandle, Consistency, Count, ExportPlace, FeedCursor, FeedStart,
 };
 use vicinal_types::{Cancel, Ids, NodeId, Result, ShardId, SlotRange};
 
@@ -48,14 +48,7 @@ impl World {
             .rfind(|it| it.0.meets(slots))
             .cloned()
             .unwrap_or((slots, Part::default()));
-        let is_ahead = |cursor: &FeedCursor| {
-            let own = cursor.clone().or(cursor, [slots].into_iter());
-            let index = at_once(|done| {
-                of.fresh(&[shard], vicinal_engine::Consistency::Eventual, Default::default(), done)
-            });
-            own.mark(slots).zip(index.ok()).is_some_and(|(mark, now)| mark.index <= now[0].1)
-                && of.has_passed(&own) == Some(true)
-        };
+        let is_ahead = |cursor| is_ahead(&of, shard, slots, cursor);
         if of.schema_version < part.schema_version || !part.cursor.as_ref().is_none_or(is_ahead) {
             return false;
         }
@@ -141,4 +134,12 @@ impl World {
         self.trace.count("feed goes on from an export");
         Ok(export.cursor)
     }
+}
+
+/// Whether a replica has applied more than a cursor has.
+fn is_ahead(of: &CollectionHandle, shard: ShardId, slots: SlotRange, cursor: &FeedCursor) -> bool {
+    let own = cursor.clone().or(cursor, [slots].into_iter());
+    let index = at_once(|done| of.fresh(&[shard], Consistency::Eventual, Default::default(), done));
+    own.mark(slots).zip(index.ok()).is_some_and(|(mark, now)| mark.index <= now[0].1)
+        && of.has_passed(&own) == Some(true)
 }

@@ -4,7 +4,7 @@
 //! by filter would not do, since they follow the segments that a replica had at the time.
 
 use crate::shard::write::WriteNote;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 use vicinal_segment::{MemoryBudget, MemoryView, Rows, SegmentFile, Source, Tombstone};
 use vicinal_types::{Result, SlotRange, Version};
@@ -168,9 +168,9 @@ impl Gathering {
         }
     }
 
-    /// Whether it has one of the writes from one index to another.
-    pub(super) fn meets(&self, (first, last): (u64, u64)) -> bool {
-        last > self.indexes.start && first <= self.indexes.end
+    /// Whether it has one of these writes.
+    pub(super) fn meets(&self, writes: RangeInclusive<u64>) -> bool {
+        *writes.end() > self.indexes.start && *writes.start() <= self.indexes.end
     }
 
     pub(super) fn block_count(&self) -> usize {
@@ -187,7 +187,7 @@ impl Gathering {
             let runs = &rows.versions.runs;
             for (at, run) in runs.iter().enumerate() {
                 let Version { index, ordinal } = run.first;
-                if self.meets((index, index)) {
+                if self.meets(index..=index) {
                     let rows =
                         run.first_row..runs.get(at + 1).map_or(rows.len(), |next| next.first_row);
                     self.add(rows.zip(ordinal..).map(|(row, ordinal)| Event {
