@@ -33,7 +33,7 @@ clean() { crash "${!pids[@]}"; rm -rf "$scratch"/{node*,state,enough}; }
 node() {
     VICINAL_STORAGE__DIRECTORY=$scratch/node$1 VICINAL_SERVER__ADDRESS=$(at "$1") VICINAL_HTTP__ADDRESS=$(at "1$1") \
         spawn "$1" "$vicinal" serve --cluster-address "$(at "2$1")" "${@:2}"
-    await "$vicinal" health -A "$(at "$1")"
+    await "$vicinal" stats -A "$(at "$1")"
 }
 join() { run cluster invite >"$scratch/token"; node "$1" --join "$(at 1)" --token-file "$scratch/token"; VICINAL_ADDRESS+=,$(at "$1"); }
 found() { VICINAL_ADDRESS=$(at 1); node 1; }
@@ -56,7 +56,8 @@ enough() { touch "$scratch/enough"; finish writer; }
 follow() { spawn sync "$vicinal" sync --from "vicinal://$VICINAL_ADDRESS" -A "$(at 0)" --state "$scratch/state" --http "$(at 9)"; }
 lag() { curl -fsS "$(at 9)/metrics" | sed -n 's/^vicinal_sync_lag_seconds.* //p'; }
 in_step_since() { lag | awk -v most=$(($(ms) - $1)) '{ ok = $1 < 1 && $1 * 1000 < most } END { exit !ok }'; }
-ticks() { awk '{ n += $14 + $15 } END { print n }' "/proc/${pids[1]}/stat" "/proc/${pids[reader]}/stat"; }
+ticks() { local pid; for pid in $server; do cat "/proc/$pid/stat"; done | awk '{ n += $14 + $15 } END { print n }'; }
+idle() { local before; before=$(ticks); sleep "$each"; echo $((($(ticks) - before) * 10 / each)); }
 
 part_feed() {
     local began before lines start='"ago_ms": 3600000' page=''
@@ -70,10 +71,10 @@ part_feed() {
         start="\"cursor\": \"$(field cursor <<<"$page")\""
     done
     row 'feed, by curl with vectors in base64' "$((rows * 1000 / ($(ms) - began))) rows/s"
+    before=$(idle)
     spawn reader "$vicinal" changes -c docs --follow > >(while read -r line; do echo "$EPOCHREALTIME $line"; done >"$scratch/seen")
     await grep columns "$scratch/seen"
-    before=$(ticks); sleep "$each"
-    row 'an idle reader together with its server' "$((($(ticks) - before) * 10 / each)) ms of CPU a second"
+    row 'an idle reader together with its server' "$(idle) ms of CPU a second, against $before for the server alone"
     put "$rows" $((each * 100)) --rate 100 --batch-rows 1
     await grep "\"id\":$((rows + each * 100 - 1))," "$scratch/seen"
     row 'p99 from the time of a write, which is before its acknowledgement' "$(

@@ -17,7 +17,14 @@ import { constant, filterMessage, type Moment, momentFields, type Undone } from 
 import { load, type ModelColumn, type Plan, type Source, type Written } from "./loading.js";
 import { drawMap, type MapOptions, type Picture } from "./maps.js";
 import { parted } from "./names.js";
-import { deleteIds, type ExportOptions, exportPages, idList, type Rows, readRows } from "./reading.js";
+import {
+  deleteIds,
+  type ExportOptions,
+  exportPages,
+  idList,
+  type Rows,
+  readRows,
+} from "./reading.js";
 import { Remote } from "./remote.js";
 import {
   type Hits,

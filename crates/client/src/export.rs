@@ -82,8 +82,7 @@ impl Collection {
         };
         client.refresh_key().await;
         let mut answers = client.call_at(target.as_ref(), message, send).await?;
-        let head = answers.message().await;
-        let head = head.map_err(|status| Error::from_status(&status, client.address()))?;
+        let head = client.answer(answers.message().await.map(tonic::Response::new))?;
         let Some(unfrozen::ExportResponse {
             spec: Some(spec),
             tiering,
