@@ -275,3 +275,26 @@ tests:
             exp_annotations:
               summary: "a cannot upload packs."
               action: "Run `vicinal doctor` for the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'vicinal_backup_failing{job="vicinal", instance="a"}', values: "0x7 1x20"}
+      - {series: 'vicinal_backup_age_seconds{job="vicinal", instance="a"}', values: "0+60x30"}
+      - {series: 'vicinal_backup_interval_seconds{job="vicinal", instance="a"}', values: "60x30"}
+    alert_rule_test:
+      - {alertname: VicinalBackupFails, eval_time: 22m, exp_alerts: []}
+      - alertname: VicinalBackupFails
+        eval_time: 24m
+        exp_alerts:
+          - exp_labels: {job: vicinal, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a cannot finish its backups."
+              action: "Run `vicinal doctor` for the reason."
+      - {alertname: VicinalBackupLate, eval_time: 22m, exp_alerts: []}
+      - alertname: VicinalBackupLate
+        eval_time: 24m
+        exp_alerts:
+          - exp_labels: {job: vicinal, instance: a, severity: critical}
+            exp_annotations:
+              summary: "a has no recent backup."
+              action: "Run `vicinal doctor` for the reason."

@@ -134,6 +134,22 @@ groups:
           summary: "{{ $labels.instance }} cannot upload packs."
           action: "Run `vicinal doctor` for the reason."
 
+      - alert: VicinalBackupFails
+        expr: vicinal_backup_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot finish its backups."
+          action: "Run `vicinal doctor` for the reason."
+
+      - alert: VicinalBackupLate
+        expr: vicinal_backup_age_seconds > 2 * vicinal_backup_interval_seconds + 900
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no recent backup."
+          action: "Run `vicinal doctor` for the reason."
+
   - name: vicinal-cluster
     rules:
       - alert: VicinalNodeDown

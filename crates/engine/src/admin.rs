@@ -3,6 +3,7 @@
 
 mod access;
 pub(crate) mod activity;
+mod batches;
 mod changes;
 pub(crate) mod cluster_status;
 pub(crate) mod columns;

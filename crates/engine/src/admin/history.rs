@@ -16,5 +16,4 @@ pub use clones::Cloned;
 pub use drops::{Drops, Kept, KeptDrop};
 pub use erasure::{Erased, Erasure};
 pub use reports::{History, HistoryFigures, PastWrite, VerifiedReplica};
-pub(super) use undo::first_rows;
 pub use undo::{Slip, Undo, UndoOutcome};

@@ -67,6 +67,19 @@ impl Snapshots {
         })
     }
 
+    /// What a snapshot in a store has besides its collections.
+    fn whole(&self, extent: Extent, url: &str) -> Option<Whole> {
+        let has_access = extent == Extent::Cluster && self.config.access && self.is_own_store(url);
+        let declared = self.engine.databases();
+        (extent != Extent::Part).then(|| Whole {
+            cluster: self.cluster(),
+            databases: declared.iter().map(|it| (it.name.clone(), it.notes.clone())).collect(),
+            access: has_access
+                .then(|| self.engine.access_records().texts().map(str::to_owned).collect()),
+            scheduled: None,
+        })
+    }
+
     /// Writes the files of a snapshot, but not its manifest. The caller holds `changes`.
     pub(super) async fn copy(
         &self,
@@ -85,15 +98,7 @@ impl Snapshots {
         let is_of_all = collections.is_empty();
         let pinning = blocking(move || pin(&engine, &databases, collections, &cancel));
         let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
-        let has_access = extent == Extent::Cluster && self.config.access && self.is_own_store(&url);
-        let declared = self.engine.databases();
-        let whole = (extent != Extent::Part).then(|| Whole {
-            cluster: self.cluster(),
-            databases: declared.iter().map(|it| (it.name.clone(), it.notes.clone())).collect(),
-            access: has_access
-                .then(|| self.engine.access_records().texts().map(str::to_owned).collect()),
-            scheduled: None,
-        });
+        let whole = self.whole(extent, &url);
         let files = || pinned.iter().flat_map(|pinned| &pinned.files);
         let bytes = files().map(PinnedFile::bytes_len).sum();
         job.expect(files().count() as u64, bytes);

@@ -2,6 +2,7 @@
 
 use super::asking::{Leases, Replica, first_answers};
 use super::asks::{Ask, Sealed, SentFilter, Writes};
+use crate::admin::batches::first_rows;
 use crate::branches::Lease;
 use crate::catalogue::Place;
 use crate::engine::Engine;
@@ -11,14 +12,11 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use vicinal_filter::{Expression, Grammar, RowFilter};
-use vicinal_segment::{CompiledFilter, Source, Wanted, bring, fetch};
+use vicinal_segment::{CompiledFilter, Wanted, fetch};
 use vicinal_shard::{Reply, Reversal, Step, Undone, Write, WriteOutcome};
 use vicinal_storage::Bug;
-use vicinal_tier::{Caching, Fetcher, Reach};
-use vicinal_types::{Cancel, Error, ErrorKind, Result, RowBatch, Schema, ShardId, Version, limits};
-
-/// The size of one write. It holds up other writers for about 20 ms.
-const WRITE_BYTES_MAX: usize = 4 << 20;
+use vicinal_tier::{Fetcher, Reach};
+use vicinal_types::{Cancel, Error, ErrorKind, Result, ShardId, Version, limits};
 
 /// How often in a row a write is repeated that a node has asked to send later.
 const ATTEMPTS_MAX: u32 = 20;
@@ -334,28 +332,4 @@ fn has_write(places: &[Place], place: &Place, shard: ShardId, index: u64) -> boo
     let birth = place.birth.filter(|birth| index < birth.index);
     let parent = birth.and_then(|birth| places.iter().find(|of| of.group == birth.parent));
     place.group == shard || parent.is_some_and(|parent| has_write(places, parent, shard, index))
-}
-
-/// Reads the first rows that fit into a write, with their far values.
-pub(crate) fn first_rows(
-    schema: &Schema,
-    mut sources: Vec<Source<'_>>,
-    fetcher: &Fetcher,
-) -> Result<RowBatch> {
-    let wanted = Wanted::exported(schema);
-    keep_fitting(&mut sources, &wanted);
-    let brought =
-        bring(&sources, &|id| wanted.has(id), WRITE_BYTES_MAX, (fetcher, Caching::Neither))?;
-    let mut sources = brought.sources(&sources);
-    keep_fitting(&mut sources, &wanted);
-    Ok(fetch(schema, &wanted, sources.into_iter()))
-}
-
-/// Keeps the first rows that fit into a write, and at least one.
-fn keep_fitting(sources: &mut Vec<Source<'_>>, wanted: &Wanted<'_>) {
-    let sums = sources.iter().scan(0, |bytes, source| {
-        *bytes += wanted.size(*source).most();
-        Some(*bytes)
-    });
-    sources.truncate(sums.take_while(|bytes| *bytes <= WRITE_BYTES_MAX).count().max(1));
 }

@@ -2,8 +2,8 @@
 
 use super::restore::unusable;
 use super::{SnapshotCollection, StagedFile, file_name, pack_file_name};
+use crate::admin::batches::first_rows;
 use crate::admin::changes::MARKER_TIME;
-use crate::admin::history::first_rows;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use bytes::Bytes;

@@ -24,7 +24,7 @@ pub(crate) fn load(server: &Server, folder: &Path) {
 }
 
 pub(crate) fn rows(server: &Server, flags: &str) -> String {
-    say(server, &format!("scroll --order-by n -n 400 --columns n,vector --json {flags}"))
+    say(server, &format!("scroll --order-by n -n 400 --columns org,n,vector --json {flags}"))
 }
 
 /// Waits for a backup that began after the call.
@@ -46,6 +46,7 @@ fn lose_a_server(desk: &Desk, setup: impl Fn(&str) -> Setup) {
     say(&old, &format!("keys create root --role admin --out {root}"));
     for line in [
         "roles grant customer read --on tickets --rows org=7",
+        "alias set open tickets",
         "roles grant managers manage --on *",
         &format!("keys create seven --role customer --out {seven}"),
         &format!("keys create manager --role managers --out {manager}"),
@@ -68,6 +69,10 @@ fn lose_a_server(desk: &Desk, setup: impl Fn(&str) -> Setup) {
     let id = text(&json(&new, &["snapshot", "list", "--key-file", &manager])[0], "snapshot");
     say(&new, &format!("keys drop seven --key-file {first}"));
     for (line, words) in [
+        (
+            format!("snapshot restore latest -c tickets --key 7 --into open --key-file {manager}"),
+            "is an alias",
+        ),
         (restore, "nothing but its first admin"),
         (format!("snapshot restore {id} --access --key-file {manager}"), "`admin`"),
         (format!("snapshot delete {id} --key-file {manager}"), "`admin`"),
