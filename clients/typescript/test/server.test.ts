@@ -143,7 +143,8 @@ test("tenants have their own ids, and are listed and dropped", async () => {
     { name: "n", type: "int32", default: 0 },
   ] as const;
   const declaration = { vectors: VECTORS, columns, shardKey: "org", replication: "sync" } as const;
-  const docs = await database().create("docs", declaration);
+  const db = database();
+  const docs = await db.create("docs", declaration);
   const rows = [0, 1].flatMap((id) =>
     [7n, 8n, LARGEST].map((org) => ({ id, org, vector: [id, 0] })),
   );
