@@ -168,6 +168,44 @@ export interface Routes {
     index?: string | undefined;
     text: string;
   }; answer: plain_AnalyzeResponse };
+  /** Reads a page of the rows that were written and deleted after a cursor or a moment. It needs the right `read`. */
+  "POST /v1/collections/{collection}/changes": { request: {
+    /** Begin so many milliseconds before now, by the server's clock. */
+    ago_ms?: number | null | undefined;
+    /** The columns of written rows. Default: all. */
+    columns?: Array<string> | undefined;
+    /** From the page before, an export or a snapshot. Default: the feed begins now. */
+    cursor?: string | undefined;
+    /** How the vectors of the answer are written. Default: `numbers`. */
+    encoding?: "numbers" | "base64" | null | undefined;
+    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+    filter?: string | null | undefined;
+    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+    key?: string | number | null | undefined;
+    /** The values of the `{names}` in the condition. They are never read as its text. */
+    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
+    /** Begin after this timestamp. */
+    since?: string | null | undefined;
+    /** If nothing has changed, wait so long for a change. At most 60,000. */
+    wait_ms?: number | undefined;
+  }; answer: {
+    /** Earlier rows have their defaults in these, even if a dropped column had the same name. */
+    added_columns: Array<string>;
+    /** Those of one id come in order. */
+    changes: Array<{
+      /** Whether the rows are gone, or no longer pass. They then have only `id` and the shard key. */
+      is_deleted: boolean;
+      position: Position;
+      rows: Array<Row>;
+      time: string;
+    }>;
+    /** Where the next page begins. */
+    cursor: string;
+    /** Whether every write has come that was acknowledged before this request. */
+    is_caught_up: boolean;
+    /** The type of `id` and of each column of the collection. */
+    types: { [key: string]: string };
+  } };
   /** Counts the rows that pass a filter. It needs the right `read`. */
   "POST /v1/collections/{collection}/count": { request: {
     /** How a replica is chosen. */
@@ -370,6 +408,8 @@ export interface Routes {
   }; answer: {
     /** How many rows follow. */
     count: number;
+    /** Where `changes` goes on from exactly these rows. */
+    cursor: string | null;
     /** With `partial_ok`: a line for each part that the answer lacks. */
     missing_rows?: Array<string> | undefined;
     /** In a cluster: how far each shard was when it was read. */
@@ -935,6 +975,8 @@ export interface Calls {
   "Collections/RenameCollection": { request: vicinal_v1_RenameCollectionRequest; answer: vicinal_v1_RenameCollectionResponse };
   /** Points an alias at a collection, replacing its previous target. It needs the right `manage`. */
   "Collections/SetAlias": { request: vicinal_v1_SetAliasRequest; answer: vicinal_v1_SetAliasResponse };
+  /** Gives a page of the rows that were written and deleted after a cursor. It needs the right read. A cursor that is out of reach, or of another collection or history, is INVALID_ARGUMENT. The error then has a detail with the earliest time in reach. It needs the right `read`. */
+  "History/Changes": { request: vicinal_v1_ChangesRequest; answer: vicinal_v1_ChangesResponse };
   /** Makes a writable copy of a collection, which shares its files. It also brings a drop back. It needs the right `manage`. */
   "History/CloneCollection": { request: vicinal_v1_CloneCollectionRequest; answer: vicinal_v1_CloneCollectionResponse };
   /** Says how far back one can go, and lists the drops and the writes that ended many rows. It needs the right `manage`. */
@@ -1004,6 +1046,8 @@ export interface Streams {
   "Snapshots/CreateSnapshot": { request: vicinal_v1_CreateSnapshotRequest; answer: vicinal_v1_CreateSnapshotResponse };
   /** Restores collections from a snapshot, each atomically. Fails with DATA_LOSS and the file's name if a file is damaged, or with ALREADY_EXISTS if a name is taken. It needs the right `manage`. */
   "Snapshots/RestoreSnapshot": { request: vicinal_v1_RestoreSnapshotRequest; answer: vicinal_v1_RestoreSnapshotResponse };
+  /** Upserts the rows that one tenant has in a snapshot. Its other rows stay. This is not atomic, and may be repeated. NOT_FOUND if the snapshot has no row of the tenant. It needs the right `manage`. */
+  "Snapshots/RestoreTenant": { request: vicinal_v1_RestoreTenantRequest; answer: vicinal_v1_RestoreTenantResponse };
   /** Reads every file of a snapshot and reports the damaged ones. It needs the right `manage`. */
   "Snapshots/VerifySnapshot": { request: vicinal_v1_VerifySnapshotRequest; answer: vicinal_v1_VerifySnapshotResponse };
 }
@@ -1047,6 +1091,8 @@ export type Error = {
     /** The message in base64. */
     value: string;
   }>;
+  /** If a cursor or a moment is out of reach: the earliest time in reach, in microseconds since 1970. */
+  earliest_us?: string | null | undefined;
   /** The cause, and the way out. */
   message: string;
 };
@@ -2265,6 +2311,44 @@ export type vicinal_v1_ChangePasswordRequest = {
 
 export type vicinal_v1_ChangePasswordResponse = { [key: string]: never };
 
+/** It takes at most one of `cursor`, `since_us` and `ago_us`. With none, the feed begins now. */
+export type vicinal_v1_ChangesRequest = {
+  /** The same, as a time before now by the server's clock. */
+  agoUs?: string | undefined;
+  /** Name or alias. */
+  collection?: string | undefined;
+  /** Default: all. A shard key always comes. */
+  columns?: Array<string> | undefined;
+  /** From the page before, an export or a snapshot. Every node takes it, also after a split. */
+  cursor?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+  /** Only rows that pass. A row that stops passing comes as deleted. It cannot test words. */
+  filter?: vicinal_v1_Filter | undefined;
+  /** With a shard key: only the rows of this tenant. */
+  key?: vicinal_v1_Value | undefined;
+  /** Begin after this moment. */
+  sinceUs?: string | undefined;
+  /** If nothing has changed, wait so long for a change. At most 60,000. */
+  waitMs?: number | undefined;
+};
+
+/** It stays below 4 MiB unless a single row is larger, and may end inside a write. */
+export type vicinal_v1_ChangesResponse = {
+  /** The names of the columns that were added since the cursor. Rows that were there have their defaults, even if an older column of that name was dropped in between. */
+  addedColumns?: Array<string> | undefined;
+  /** The changes of one id come in order. There is no order between shards. */
+  changes?: Array<vicinal_v1_RowChange> | undefined;
+  /** Where the next page begins. */
+  cursor?: string | undefined;
+  /** The declaration that the rows have, as the first message of an export gives it. It comes on the first page of a feed without a cursor, and whenever the columns have changed since the cursor. */
+  declaration?: vicinal_v1_ExportResponse | undefined;
+  /** Whether the cursor is behind every write that was acknowledged before this call. */
+  isCaughtUp?: boolean | undefined;
+  /** The server's time when it began to read this page. */
+  timeUs?: string | undefined;
+};
+
 /** Claims that an update replaces as a whole. */
 export type vicinal_v1_ClaimMap = {
   values?: { [key: string]: vicinal_v1_FilterValue } | undefined;
@@ -2623,6 +2707,13 @@ export type vicinal_v1_DeleteSnapshotResponse = {
   removedFiles?: string | undefined;
 };
 
+/** Rows that were deleted, have expired, or no longer pass the filter. */
+export type vicinal_v1_DeletedRows = {
+  ids?: vicinal_v1_Ids | undefined;
+  /** With a shard key: the tenant of each row, in the order of the ids. */
+  keys?: vicinal_v1_ColumnValues | undefined;
+};
+
 export type vicinal_v1_DescribeCollectionRequest = {
   /** Name or alias. */
   collection?: string | undefined;
@@ -2957,6 +3048,8 @@ export type vicinal_v1_ExportRequest = {
 
 /** The first message of an export has `spec`, `row_count`, `missing_rows` and `read_at`. The others have `rows`. */
 export type vicinal_v1_ExportResponse = {
+  /** The feed of changes goes on from exactly these rows with this cursor. It comes with `spec`. */
+  cursor?: string | undefined;
   /** As in DescribeCollectionResponse. */
   embeddings?: Array<vicinal_v1_EmbeddedColumn> | undefined;
   indexDimensions?: Array<vicinal_v1_IndexDimensions> | undefined;
@@ -4155,14 +4248,19 @@ export type vicinal_v1_RestartCheckResponse = {
 };
 
 export type vicinal_v1_RestoreSnapshotRequest = {
+  /** Whether to restore users, keys and roles too, after the collections. It needs admin on `*`, and a server that has at most its first admin. */
+  access?: boolean | undefined;
   /** Whether to restore aliases too. An alias that points elsewhere is moved. */
   aliases?: boolean | undefined;
   /** The original name of the collection to restore; empty for all. If several databases of the snapshot have that name, write `DATABASE/NAME`. */
   collection?: string | undefined;
+  /** Whether to restore databases and aliases too, and to pass over the collections that an earlier call has restored from this snapshot. `latest` without `collection` implies it. It needs admin on `*`. */
+  everything?: boolean | undefined;
   /** The new name; empty to keep the original. Allowed only when restoring one collection. */
   intoCollection?: string | undefined;
   /** The database to restore into; empty for the original one. */
   intoDatabase?: string | undefined;
+  /** An id, or `latest`: the newest snapshot that has `collection`, or else the newest of all databases. */
   snapshot?: string | undefined;
   store?: string | undefined;
 };
@@ -4173,6 +4271,35 @@ export type vicinal_v1_RestoreSnapshotResponse = {
   restored?: vicinal_v1_RestoredSnapshot | undefined;
 };
 
+export type vicinal_v1_RestoreTenantRequest = {
+  /** The original name of the collection, or `DATABASE/NAME`. */
+  collection?: string | undefined;
+  /** The collection to write to; empty for the original name. It is created if it is missing. */
+  intoCollection?: string | undefined;
+  /** The database to write to; empty for the original one. */
+  intoDatabase?: string | undefined;
+  /** The tenant's value of the shard key. An integer is written in decimal. */
+  key?: string | undefined;
+  /** An id, or `latest` for the newest snapshot that has the collection. */
+  snapshot?: string | undefined;
+  store?: string | undefined;
+};
+
+export type vicinal_v1_RestoreTenantResponse = {
+  progress?: vicinal_v1_SnapshotProgress | undefined;
+  /** Set in the last response. */
+  restored?: vicinal_v1_RestoredTenant | undefined;
+};
+
+/** How many of each were added. */
+export type vicinal_v1_RestoredAccess = {
+  keys?: number | undefined;
+  /** The user or key that was left out because the first admin has its name or id, as `key/NAME`. */
+  leftOut?: Array<string> | undefined;
+  roles?: number | undefined;
+  users?: number | undefined;
+};
+
 export type vicinal_v1_RestoredCollection = {
   bytes?: string | undefined;
   collection?: string | undefined;
@@ -4180,10 +4307,27 @@ export type vicinal_v1_RestoredCollection = {
   collectionId?: number | undefined;
   database?: string | undefined;
   rows?: string | undefined;
+  /** Whether an earlier call had restored it. */
+  wasThere?: boolean | undefined;
 };
 
 export type vicinal_v1_RestoredSnapshot = {
+  /** Set if the request had `access`. */
+  access?: vicinal_v1_RestoredAccess | undefined;
   collections?: Array<vicinal_v1_RestoredCollection> | undefined;
+  /** The snapshot's id. */
+  snapshot?: string | undefined;
+};
+
+export type vicinal_v1_RestoredTenant = {
+  collection?: string | undefined;
+  database?: string | undefined;
+  /** The snapshot's columns that the collection does not have. */
+  leftOut?: Array<string> | undefined;
+  /** Rows that were written. */
+  rows?: string | undefined;
+  /** The snapshot's id. */
+  snapshot?: string | undefined;
 };
 
 export type vicinal_v1_RevokeRightRequest = {
@@ -4249,6 +4393,15 @@ export type vicinal_v1_RowBatch = {
   columns?: Array<vicinal_v1_ColumnValues> | undefined;
   /** 1 to 65,536 ids, all different. With a shard key, they are different within each tenant. */
   ids?: vicinal_v1_Ids | undefined;
+};
+
+/** What one write did, or a part of that. */
+export type vicinal_v1_RowChange = {
+  deleted?: vicinal_v1_DeletedRows | undefined;
+  position?: vicinal_v1_Position | undefined;
+  timeUs?: string | undefined;
+  /** Whole rows, new or in place of others. Vectors come as in an export. */
+  written?: vicinal_v1_RowBatch | undefined;
 };
 
 /** The requests of one RPC that ended in a window. */
@@ -4793,6 +4946,8 @@ export type vicinal_v1_SlowWay = {
 };
 
 export type vicinal_v1_Snapshot = {
+  /** Whether it holds users, keys and roles. */
+  access?: boolean | undefined;
   collections?: Array<vicinal_v1_SnapshotCollection> | undefined;
   /** Microseconds since 1970-01-01 UTC. */
   createdUs?: string | undefined;
@@ -4801,6 +4956,8 @@ export type vicinal_v1_Snapshot = {
   /** Generated by the server from the time and a random number: `20261121T140000Z-1a2b3c4d`. */
   id?: string | undefined;
   label?: string | undefined;
+  /** Whether the schedule took it, and will delete it. */
+  scheduled?: boolean | undefined;
   /** The version of the server that made it. */
   serverVersion?: string | undefined;
   writtenBytes?: string | undefined;
@@ -4813,6 +4970,8 @@ export type vicinal_v1_SnapshotCollection = {
   aliases?: Array<string> | undefined;
   bytes?: string | undefined;
   collection?: string | undefined;
+  /** The original's feed of changes goes on from exactly these rows with this cursor. Empty if the snapshot has none. */
+  cursor?: string | undefined;
   database?: string | undefined;
   files?: string | undefined;
   rows?: string | undefined;

@@ -150,7 +150,12 @@ impl std::str::FromStr for Cursor {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
-        let text = text.trim().trim_end_matches('=').replace('+', "-").replace('/', "_");
+        let text = text
+            .trim_start_matches('\u{feff}')
+            .trim()
+            .trim_end_matches('=')
+            .replace('+', "-")
+            .replace('/', "_");
         let bytes = URL_SAFE_NO_PAD.decode(text).ok().filter(|bytes| !bytes.is_empty());
         let wrong = "the text is no cursor; take that of a feed, an export or a snapshot";
         bytes.map(Self).ok_or_else(|| Error::Invalid(wrong.to_owned()))

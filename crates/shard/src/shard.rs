@@ -259,6 +259,15 @@ impl Shard {
         self.base.cancel.part()
     }
 
+    /// Calls a function at the next view, if it still lives then. It must only wake somebody.
+    pub fn watch(&self, watcher: &Arc<dyn Fn() + Send + Sync>) {
+        let mut all = self.base.watchers.lock();
+        if all.len() == all.capacity() {
+            all.retain(|of| of.strong_count() > 0);
+        }
+        all.push(Arc::downgrade(watcher));
+    }
+
     /// The number of the current view.
     pub fn view_number(&self) -> u64 {
         self.base.view.load().number

@@ -173,7 +173,7 @@ impl CollectionHandle {
 fn go_on_merging(shard: &Arc<Shard>) -> Result<bool> {
     shard.request_merges(Writes::Quiet);
     let has_merges = shard.merges().are_due()?;
-    if has_merges && shard.merges().is_failing() {
+    if has_merges && shard.merges().has_just_failed() {
         return Err(Error::unavailable("a merge failed, as the log says, and is tried again"));
     }
     Ok(has_merges)

@@ -135,6 +135,13 @@ impl CollectionHandle {
         self.engine.read_columns(reading, (PAGE_NANOS, false), cancel, done, read);
     }
 
+    /// Calls a function when one of this node's replicas of a cursor's shards changes, if it still lives then.
+    pub fn watch(&self, cursor: &FeedCursor, watcher: &Arc<dyn Fn() + Send + Sync>) {
+        let Ok(live) = self.live() else { return watcher() };
+        let members = live.shards.members().iter().filter(|of| cursor.mark(of.slots).is_some());
+        members.flat_map(|of| &of.opened).for_each(|shard| shard.watch(watcher));
+    }
+
     /// Whether this node's replicas have moved on from a cursor. None if it lacks some, and the others have not.
     pub fn has_passed(&self, cursor: &FeedCursor) -> Option<bool> {
         let live = self.live().ok()?;
@@ -252,7 +259,9 @@ impl CollectionHandle {
             let (mark, cause) = match &asked.start {
                 FeedStart::Now => (at(None)?, "the past has just ended"),
                 FeedStart::Since(micros) => {
-                    (at(Some(self.engine.moment(*micros)?))?, "the moment is out of reach")
+                    // No write is passed over for its time, since a gap is worse than an early start.
+                    let moment = Moment { now_micros: u64::MAX, ..self.engine.moment(*micros)? };
+                    (at(Some(moment))?, "the moment is out of reach")
                 }
                 FeedStart::After(of)
                     if of.origin != (self.engine.identity().cluster_id, info.id) =>

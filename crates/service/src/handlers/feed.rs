@@ -2,8 +2,9 @@
 
 use super::Service;
 use crate::convert;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::{Semaphore, TryAcquireError};
+use tokio::sync::{Semaphore, TryAcquireError, watch};
 use vicinal_api::v1;
 use vicinal_config::Config;
 use vicinal_engine::FeedCursor;
@@ -12,14 +13,14 @@ use vicinal_types::{Error, Result};
 
 const WAIT_MS_MAX: u32 = 60_000;
 
-/// How often a waiting call looks at this node's replicas. Writers then need not know of readers.
-const LOOK: Duration = Duration::from_millis(20);
+/// The shortest time between two reads of a call. Writes that its filter hides may wake it all the time.
+const PAUSE_MIN: Duration = Duration::from_millis(10);
 
-/// After so many looks it reads anyway, since a replica that is cut off shows no change.
-const LOOKS_MAX: u32 = 50;
+/// It reads again after this time, since a replica that is cut off shows no change.
+const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// The same if this node lacks a replica.
-const BLIND_LOOKS_MAX: u32 = 3;
+const BLIND_PAUSE: Duration = Duration::from_millis(50);
 
 /// Bounds the calls that wait, to a quarter of all requests. It is closed when the server stops.
 pub(super) struct FeedWaits(Semaphore);
@@ -31,7 +32,7 @@ impl FeedWaits {
 }
 
 impl Service {
-    /// Lets the calls answer that wait for a change, so that they hold up no shutdown.
+    /// Lets the calls answer that wait for a change, so that they hold up a shutdown for a second at most.
     pub fn end_waits(&self) {
         self.feed_waits.0.close();
     }
@@ -99,17 +100,16 @@ impl Service {
         let collection =
             call.granted(&self.local.engine, &request.database, &request.collection)?;
         let cursor = FeedCursor::decode(&request.cursor)?;
-        for looks in 1..=LOOKS_MAX {
-            tokio::time::sleep(LOOK.min(left())).await;
-            if self.feed_waits.0.is_closed() {
-                return Ok(false);
-            }
-            if left().is_zero()
-                || collection.has_passed(&cursor).unwrap_or(looks >= BLIND_LOOKS_MAX)
-            {
-                break;
-            }
-        }
-        Ok(true)
+        tokio::time::sleep(PAUSE_MIN.min(left())).await;
+        let (changed, mut change) = watch::channel(());
+        let watcher: Arc<dyn Fn() + Send + Sync> = Arc::new(move || changed.send_replace(()));
+        collection.watch(&cursor, &watcher);
+        let pause = match collection.has_passed(&cursor) {
+            Some(true) => return Ok(true),
+            Some(false) => PAUSE_MAX,
+            None => BLIND_PAUSE,
+        };
+        let _change_or_time = tokio::time::timeout(pause.min(left()), change.changed()).await;
+        Ok(!self.feed_waits.0.is_closed())
     }
 }

@@ -54,6 +54,8 @@ pub(crate) struct Base {
     wanted_freeze: Mutex<Option<WantedFreeze>>,
     /// Whether something has happened since the ticker last looked.
     pub(super) is_woken: AtomicBool,
+    /// Each is called at the next view, with the state locked. Rank: a leaf.
+    pub(super) watchers: Mutex<Vec<Weak<dyn Fn() + Send + Sync>>>,
     /// Only asked for planted bugs.
     disk: Arc<dyn Disk>,
 }
@@ -84,6 +86,7 @@ impl Base {
             is_replicated: AtomicBool::new(began_shared || fence.is_some()),
             fences: Mutex::new(Fences::new(settings.clone(), fence)),
             wanted_freeze: Mutex::default(),
+            watchers: Mutex::default(),
             is_woken: AtomicBool::new(true),
             disk: Arc::clone(&options.disk),
         };
@@ -126,6 +129,7 @@ impl Base {
     pub(crate) fn publish(&self, state: &mut State) {
         state.published += 1;
         self.view.store(Arc::new(state.view()));
+        self.watchers.lock().drain(..).filter_map(|of| of.upgrade()).for_each(|watcher| watcher());
         self.wake();
     }
 

@@ -3,7 +3,11 @@
 use super::Shard;
 use super::write::SealedState;
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_types::{Result, SegmentId, TenantKey};
+
+/// An erasure does not wait for the files of a seed that no leader has offered for so long.
+const SEED_ABANDONED: Duration = Duration::from_secs(5);
 
 impl Shard {
     /// The segments that still hold rows which were deleted up to an index, or dropped columns. With a key,
@@ -20,7 +24,8 @@ impl Shard {
         key: Option<&TenantKey>,
         due: &[SegmentId],
     ) -> Result<Option<Vec<SegmentId>>> {
-        self.files.forget_listings(std::time::Duration::ZERO);
+        self.files.forget_listings(Duration::ZERO);
+        self.tend_staging(self.base.clock.now(), SEED_ABANDONED);
         self.view().check_whole()?;
         if !self.seal_up_to(index)? || self.is_splitting() || self.seeds.has_folder() {
             return Ok(None);

@@ -224,8 +224,13 @@ impl Merges {
         queue.planned.iter().any(|planned| planned.merge.reason != MergeReason::Small)
     }
 
+    /// Whether the last merge failed, and the time for the next attempt has not come.
+    pub fn has_just_failed(&self) -> bool {
+        self.is_failing() && self.is_resting()
+    }
+
     /// Whether the last merge failed.
-    pub fn is_failing(&self) -> bool {
+    fn is_failing(&self) -> bool {
         self.queue.lock().failed_at.is_some()
     }
 

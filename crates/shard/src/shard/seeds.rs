@@ -92,7 +92,7 @@ impl Shard {
         let untaken = self.seeds.making.lock().ready.take_if(|(_, made)| is_old(*made));
         drop(untaken);
         self.files.tend_leases();
-        self.tend_staging(now);
+        self.tend_staging(now, stage::ABANDONED);
     }
 
     fn make_seed(self: &Arc<Self>, index_min: u64) -> Result<Option<Seed>> {

@@ -57,6 +57,13 @@ fn seeds_find_nothing() {
     sweep("cluster of engines", 100, &expected, run);
 }
 
+/// A feed begins on a node whose clock is behind, a compaction meets an old failure, and an erasure
+/// meets the files of an abandoned seed.
+#[test]
+fn seeds_that_found_faults_of_history_find_nothing() {
+    [218, 431, 449].into_iter().for_each(|seed| run(seed, &mut Trace::default()));
+}
+
 #[test]
 fn seeds_run_twice_leave_equal_traces() {
     check_repeats(0..4, run);

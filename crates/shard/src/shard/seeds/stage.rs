@@ -30,7 +30,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const UNWANTED: Duration = Duration::from_secs(30);
 
 /// Fetched files wait this long for the next seed, which most likely names them too.
-const ABANDONED: Duration = Duration::from_secs(600);
+pub(super) const ABANDONED: Duration = Duration::from_secs(600);
 
 /// How far a replica is with a seed.
 pub(super) struct Incoming {
@@ -120,7 +120,7 @@ impl Shard {
     }
 
     /// Stops the work on a seed that nobody offers, and removes one that is of no use any more.
-    pub(super) fn tend_staging(self: &Arc<Self>, now: Instant) {
+    pub(crate) fn tend_staging(self: &Arc<Self>, now: Instant, abandoned: Duration) {
         if !self.seeds.incoming.lock().has_folder {
             return;
         }
@@ -136,7 +136,7 @@ impl Shard {
         // The log may have moved to a staged seed, so that one stays until the state has passed it.
         let is_garbage = match &incoming.staged {
             Some(staged) => staged.body.applied().index <= applied,
-            None => idle > ABANDONED,
+            None => idle > abandoned,
         };
         let shard = Arc::clone(self);
         if is_garbage

@@ -66,6 +66,7 @@ impl World {
             Err(error) => {
                 let has_cause = self.hosts[&node].is_troubled
                     || error.retry_hint().is_some()
+                    || error.message().contains("synchronise the clocks")
                     || self.store.as_ref().is_some_and(|it| it.excuses(&error, self.now));
                 assert!(has_cause, "node {node} has no feed of shard {shard}: {error}");
                 return false;

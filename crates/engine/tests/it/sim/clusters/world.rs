@@ -28,8 +28,9 @@ use vicinal_types::{CollectionId, CollectionSpec, NodeId, SegmentId, ShardId};
 pub(super) const EVENTS: &[&str] =
     &["flush job", "merge job", "build job", "digests compared", "packet reaches another node"];
 
-/// A run that takes longer hangs.
-const RUN_MAX: Millis = 200_000;
+/// A run that takes longer hangs. Both halves of a split may inherit 64 open merges of two jobs each,
+/// and a job takes 800 ms at the slowest pace.
+const RUN_MAX: Millis = 200_000 + 2 * 64 * 2 * 800;
 
 pub(super) struct World {
     /// Calls that wait in an engine come back through this, and move the time on.
