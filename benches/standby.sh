@@ -5,6 +5,7 @@
 #   VICINAL_DATASETS=DIR benches/standby.sh [feed] [faults] [standby] [drill]
 #
 # DIR holds sift1m.base.u8.npy (or .zst). The drill gets its bucket from tests/s3.sh.
+# The part feed needs a PYTHON that has the package vicinal.
 # ROWS, RATE, KILLS, INDEX, SECONDS_EACH and EVERY_S (between backups) change the load.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -60,17 +61,16 @@ ticks() { local pid; for pid in $server; do cat "/proc/$pid/stat"; done | awk '{
 idle() { local before; before=$(ticks); sleep "$each"; echo $((($(ticks) - before) * 10 / each)); }
 
 part_feed() {
-    local began before lines start='"ago_ms": 3600000' page=''
+    local began before lines
     found; INDEX=FLAT shards 1; put 0 "$rows"; run flush -c docs --wait-indexed >/dev/null; settle
     began=$(ms) lines=$(run changes -c docs --since 1h | wc -l)
     ((lines == rows + 1)) || fail "the feed has $lines lines"
     row 'feed, as JSON Lines' "$((rows * 1000 / ($(ms) - began))) rows/s"
-    began=$(ms)
-    until [[ $page == *'"is_caught_up":true'* ]]; do
-        page=$(curl -fsS "$(at 11)/v1/collections/docs/changes" --json "{$start, \"encoding\": \"base64\"}" | tail -c 999)
-        start="\"cursor\": \"$(field cursor <<<"$page")\""
-    done
-    row 'feed, by curl with vectors in base64' "$((rows * 1000 / ($(ms) - began))) rows/s"
+    began=$(ms) lines=$("${PYTHON:-python3}" -c 'import datetime, os, vicinal
+docs = vicinal.connect(os.environ["VICINAL_ADDRESS"]).collection("docs")
+print(sum(len(change.rows) for page in docs.changes(since=datetime.timedelta(hours=1)) for change in page.changes))')
+    ((lines == rows)) || fail "the feed has $lines rows"
+    row 'feed, in Python' "$((rows * 1000 / ($(ms) - began))) rows/s"
     before=$(idle)
     spawn reader "$vicinal" changes -c docs --follow > >(while read -r line; do echo "$EPOCHREALTIME $line"; done >"$scratch/seen")
     await grep columns "$scratch/seen"
