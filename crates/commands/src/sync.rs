@@ -126,14 +126,22 @@ async fn connect(args: &Args, primary: &str) -> Result<Sites, Failure> {
     let from = if *compress { from.compress() } else { from };
     let (to, mut said) = (args.connection.builder()?, String::new());
     loop {
-        match tokio::try_join!(Site::connect(&from, primary), Site::connect(&to, address)) {
+        let (first, second) =
+            tokio::join!(Site::connect(&from, primary), Site::connect(&to, address));
+        // A server's own advice names the flags that are the standby's here.
+        let site = if first.is_err() {
+            "the primary, whose flags begin with --from"
+        } else {
+            "the standby"
+        };
+        match first.and_then(|primary| Ok((primary, second?))) {
             Err(error) if error.code() == vicinal_client::Code::Unavailable && !args.ends() => {
                 if std::mem::replace(&mut said, error.to_string()) != said {
                     output::note(format_args!("waiting: {error}"));
                 }
                 tokio::time::sleep(TICK).await;
             }
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(Failure::new(format!("{site}: {}", Failure::from(error)))),
             Ok((primary, standby)) if primary.id == standby.id => {
                 return Err(Failure::new(
                     "--from and --address lead to the same cluster; give the standby as --address",

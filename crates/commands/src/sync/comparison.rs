@@ -89,8 +89,9 @@ pub(super) async fn check(sites: &Sites) -> Result<(), Failure> {
     for place in standby.collections.keys().filter(|at| !primary.collections.contains_key(at)) {
         output::line(format_args!("{place}: only on the standby"))?;
     }
+    let places = if count == 1 { "place" } else { "places" };
     let differs =
-        format!("the standby differs in {count} places; let it catch up, or use --repair");
+        format!("the standby differs in {count} {places}; let it catch up, or use --repair");
     if count == 0 { Ok(()) } else { Err(Failure::new(differs)) }
 }
 
