@@ -41,7 +41,8 @@ pub struct BadRow {
 }
 
 impl FileError {
-    pub(crate) fn new(reason: impl fmt::Display) -> Self {
+    /// An error with this sentence.
+    pub fn new(reason: impl fmt::Display) -> Self {
         Self(reason.to_string())
     }
 

@@ -9,7 +9,7 @@ mod table;
 mod words;
 
 pub(crate) use arrow::DECLARATION;
-pub(crate) use table::{Field, Header, Table};
+pub use table::{Declared, Field, Header, Opener, Table, VectorForm};
 
 use crate::error::{FileError, Result};
 use crate::input::Input;
@@ -61,6 +61,7 @@ pub(crate) struct DataFile {
 
 enum Kind {
     Empty,
+    Database(Opener),
     Parquet,
     ArrowFile,
     ArrowStream,
@@ -76,6 +77,14 @@ enum Kind {
 }
 
 impl DataFile {
+    pub(crate) fn of_database(name: &str, open: Opener) -> Self {
+        Self { input: Input::named(name), kind: Kind::Database(open) }
+    }
+
+    pub(crate) fn is_database(&self) -> bool {
+        matches!(self.kind, Kind::Database(_))
+    }
+
     /// An input without bytes. Only a text can have no rows in that way.
     pub(crate) fn empty(input: Input, options: &ReadOptions) -> Result<Self> {
         if !options.format.or(Format::of_ending(&input.name)).is_none_or(Format::is_text) {
@@ -147,6 +156,7 @@ impl DataFile {
     pub(crate) fn open(&self, options: &ReadOptions, side: Side) -> Result<Box<dyn Table>> {
         let input = &self.input;
         Ok(match &self.kind {
+            Kind::Database(open) => open(),
             Kind::Empty => Box::new(words::WordTable::empty(Text::open(input, UTF_8)?)),
             Kind::BinaryWords => Box::new(binary_words::BinaryWordTable::open(input.stream()?)?),
             Kind::Safetensors => {

@@ -93,6 +93,12 @@ impl Input {
         Ok(input)
     }
 
+    /// Only a name, for rows that come from a database.
+    pub(crate) fn named(name: &str) -> Self {
+        let name = Path::new(name).into();
+        Self { name, partition: Vec::new(), origin: Origin::Path, compression: None }
+    }
+
     pub(crate) fn is_pipe(&self) -> bool {
         matches!(self.origin, Origin::Pipe(_))
     }

@@ -1,5 +1,6 @@
 //! Which column of the files goes where in a collection, and as which type.
 
+mod declared;
 mod draft;
 mod embedded;
 mod ids;
@@ -19,7 +20,7 @@ use crate::error::Result;
 use crate::source::Source;
 use crate::values::packed::NumberType;
 use draft::Draft;
-use vicinal_client::{CollectionSpec, MultiSpec, SparseSpec, TextSpec, proto};
+use vicinal_client::{CollectionSpec, MultiSpec, SparseSpec, TextSpec, VectorSpec, proto};
 use vicinal_filter::DateOrder;
 use vicinal_types::limits::COLUMNS_MAX;
 use vicinal_types::{ElementType, IdType, Metric, ScalarType, ScalarValue, VectorType};
@@ -232,6 +233,7 @@ impl Layout {
         purpose: Purpose<'_>,
     ) -> Result<Self> {
         if source.rows() == Some(0)
+            && !source.is_database()
             && source.options.rows_max != Some(0)
             && purpose.spec().is_none()
         {
@@ -284,7 +286,8 @@ impl Layout {
             spec = spec.vector_column(embed.spec());
         }
         for vector in &self.vectors {
-            spec = spec.vector(&vector.name, vector.kind);
+            let column = VectorSpec::new(&vector.name, vector.kind);
+            spec = spec.vector_column(if vector.is_nullable { column.nullable() } else { column });
         }
         for SparseColumn { name, element, is_nullable, .. } in &self.sparse {
             let column = SparseSpec::new(name).element(*element);

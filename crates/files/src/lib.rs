@@ -10,6 +10,8 @@
 //! [`VectorFile`] is the short way for commands that only need vectors. Values typed on the command
 //! line go through the same parsers as values in files: [`parse_vector`] and [`parse_value`].
 //!
+//! The rows of a running database take the same steps, as a [`Table`] of [`Source::of_database`].
+//!
 //! [`ParquetWriter`] goes the other way, for exports.
 //!
 //! No step holds a whole file in memory. Nothing here prints or talks to a server.
@@ -35,6 +37,8 @@ mod repeats;
 
 pub use documents::{Document, Folder, read_text};
 pub use error::{BadRow, FileError, Place};
+pub use formats::{Declared, Field, Header, Opener, Table, VectorForm};
+pub use input::text::TextRow;
 pub use layout::{
     Choices, EmbedChoice, EmbeddedColumn, IdSource, KeySource, Layout, MultiColumn, Purpose,
     ScalarColumn, SparseColumn, TextChoice, VectorChoice, VectorColumn,
@@ -45,6 +49,7 @@ pub use parquet_writer::ParquetWriter;
 pub use reader::{Batch, Chunk, ChunkSize, Reader};
 pub use repeats::Repeats;
 pub use source::Source;
+pub use values::cell::Cell;
 pub use values::packed::NumberType;
 pub use values::{parse_multi, parse_sparse, parse_value, parse_vector, scalars};
 pub use vicinal_filter::DateOrder;

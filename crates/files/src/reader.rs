@@ -220,7 +220,11 @@ impl Reader {
         {
             None => Ok(()),
             Some(column) => {
-                let reason = "the first rows of the pipe did not have it; name it with --type or --leave-out";
+                let reason = if source.is_database() {
+                    "no row had it when the import began; pause the writers of the source"
+                } else {
+                    "the first rows of the pipe did not have it; name it with --type or --leave-out"
+                };
                 Err(Fault { column, reason: reason.to_owned() })
             }
         }

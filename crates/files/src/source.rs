@@ -8,6 +8,7 @@ mod survey;
 pub(crate) use columns::Column;
 
 use crate::error::{BadRow, FileError, Place, Result};
+use crate::formats::{DataFile, Opener};
 use crate::input::{Input, paths};
 use crate::options::{ReadOptions, Side};
 use crate::values::cell::{Cell, object};
@@ -60,6 +61,20 @@ impl Source {
         Self::new(vec![input], Vec::new(), options)
     }
 
+    /// Reads the rows of a running database. The name is for messages.
+    ///
+    /// # Errors
+    /// An option that is only for files.
+    pub fn of_database(name: &str, open: Opener, options: ReadOptions) -> Result<Self> {
+        if options.columns_from.is_some() {
+            return Err(FileError::new("--columns is for files; --leave-out skips columns"));
+        }
+        let (mut columns, mut main) =
+            (Columns::new(options.renames.clone()), Sequence::new(Side::Main));
+        main.add(DataFile::of_database(name, open), &mut columns, &options)?;
+        Ok(Self::of_parts(main, None, columns, options))
+    }
+
     fn new(files: Vec<Input>, mut notes: Vec<String>, options: ReadOptions) -> Result<Self> {
         let mut columns = Columns::new(options.renames.clone());
         let mut main = Sequence::open(files, Side::Main, &mut columns, &options)?;
@@ -77,8 +92,17 @@ impl Source {
             beside = Some(files);
         }
         main.header.notes.splice(..0, notes);
+        Ok(Self::of_parts(main, beside, columns, options))
+    }
+
+    fn of_parts(
+        main: Sequence,
+        beside: Option<Sequence>,
+        columns: Columns,
+        options: ReadOptions,
+    ) -> Self {
         let (rows, progress) = (main.header.rows, Box::new(|_| {}));
-        Ok(Self {
+        Self {
             options,
             columns,
             main,
@@ -88,7 +112,7 @@ impl Source {
             rows,
             first_malformed: None,
             progress,
-        })
+        }
     }
 
     /// Adds to [`ReadOptions::whole`], before the survey.
@@ -96,7 +120,7 @@ impl Source {
         let is_split = |name: &String| {
             self.column_names().any(|column| column.starts_with(&format!("{name}.")))
         };
-        if names.iter().any(is_split) {
+        if !self.is_database() && names.iter().any(is_split) {
             self.columns = Columns::new(self.options.renames.clone());
         }
         self.options.whole.extend(names);
@@ -172,6 +196,16 @@ impl Source {
         notes.filter(|note| seen.insert(*note)).cloned().collect()
     }
 
+    /// Whether the rows come from a running database. Its vectors are declared, and never guessed.
+    pub fn is_database(&self) -> bool {
+        self.main.files[0].is_database()
+    }
+
+    /// The column that has a database's own ids.
+    pub(crate) fn ids(&self) -> Option<usize> {
+        self.main.header.ids
+    }
+
     pub(crate) fn metric(&self) -> Option<Metric> {
         self.main.header.metric
     }
@@ -210,6 +244,7 @@ impl Source {
     fn rewind(&mut self, wanted: &[usize], rows_max: u64) {
         self.columns.select(wanted);
         self.main.rewind();
+        self.main.rows_max = rows_max;
         self.beside.iter_mut().for_each(Sequence::rewind);
         (self.rows_read, self.rows_max) = (0, rows_max);
     }

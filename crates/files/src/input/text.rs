@@ -28,7 +28,7 @@ pub(crate) struct Text {
 
 /// The text of the current row.
 #[derive(Default)]
-pub(crate) struct TextRow {
+pub struct TextRow {
     pub(crate) text: String,
     pub(crate) line: u64,
     /// Why the row cannot be cut into values.

@@ -22,8 +22,8 @@ pub(super) struct Draft<'a> {
     /// The names of the new collection so far.
     pub(super) names: BTreeSet<String>,
     pub(super) notes: Vec<String>,
-    /// Whether a column with several vectors a row has been placed.
-    pub(super) has_multi: bool,
+    /// Whether a column with several vectors a row, or a declared sparse one, has been placed.
+    pub(super) has_other_vectors: bool,
 }
 
 /// The column that the user means by a name. If both sides have one, it is that of `side`.
@@ -111,7 +111,7 @@ impl<'a> Draft<'a> {
             types,
             names,
             notes: Vec::new(),
-            has_multi: false,
+            has_other_vectors: false,
         })
     }
 
@@ -125,7 +125,7 @@ impl<'a> Draft<'a> {
 
     /// Whether a new collection needs dense vectors to be searched by.
     pub(super) fn needs_vectors(&self) -> bool {
-        self.choices.needs_vectors() && !self.has_multi
+        self.choices.needs_vectors() && !self.has_other_vectors
     }
 
     /// Whether the existing collection has a column of exactly this name.

@@ -43,7 +43,9 @@ impl IdSource {
     ) -> Result<Option<Self>> {
         let at = match &choices.id {
             Some(name) => Some(find(source, name, source.scalar_side())?),
-            None => candidates(source, choices).find(|at| source.columns.all[*at].field.name == ID),
+            None => source.ids().or_else(|| {
+                candidates(source, choices).find(|at| source.columns.all[*at].field.name == ID)
+            }),
         };
         let Some(at) = at else { return Ok(None) };
         Self::of_column(source, at, choices, purpose).map(Some).ok_or_else(|| {

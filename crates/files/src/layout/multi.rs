@@ -2,8 +2,9 @@
 
 use super::draft::Draft;
 use super::sparse::{Listed, by_name, stated};
-use super::{MultiColumn, Purpose, vectors};
+use super::{MultiColumn, Purpose, declared, vectors};
 use crate::error::{FileError, Result, listed};
+use crate::formats::VectorForm;
 use crate::names::{self, VECTOR};
 use crate::options::Side;
 use vicinal_client::{column_name, proto};
@@ -18,7 +19,12 @@ pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<MultiColumn>> {
     let columns = match draft.purpose.spec() {
         Some(spec) => for_existing(draft, &spec.name, &found)?,
         None => {
-            if found.is_empty() && draft.choices.vectors.is_empty() {
+            if draft.source.is_database() {
+                for from in declared::free(draft, VectorForm::Multi) {
+                    draft.free.remove(&from);
+                    found.push((from, None));
+                }
+            } else if found.is_empty() && draft.choices.vectors.is_empty() {
                 let guessed = guess(draft);
                 if !guessed.is_empty() && vectors::are_beside(draft, &guessed) {
                     // Scripts rely on nested lists being documents there.
@@ -34,7 +40,7 @@ pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<MultiColumn>> {
             found.into_iter().map(|(from, name)| new(draft, from, name)).collect::<Result<_>>()?
         }
     };
-    draft.has_multi = !columns.is_empty();
+    draft.has_other_vectors |= !columns.is_empty();
     Ok(columns)
 }
 
@@ -64,6 +70,10 @@ fn dim(draft: &Draft<'_>, from: usize) -> Option<usize> {
 }
 
 fn new(draft: &mut Draft<'_>, from: usize, name: Option<String>) -> Result<MultiColumn> {
+    if let Some(kind) = declared::kind(draft, from)? {
+        let name = name.unwrap_or_else(|| draft.name(from).to_owned());
+        return Ok(MultiColumn { name: draft.take_name(&name), kind, is_nullable: true, from });
+    }
     let (column, choices) = (draft.column(from), draft.choices);
     let own = &column.field.name;
     let dim = dim(draft, from).ok_or_else(|| {

@@ -1,8 +1,9 @@
 //! Places sparse vectors. They look like any other object, so they are never guessed.
 
 use super::draft::{Draft, find};
-use super::{Purpose, SparseColumn, VectorChoice};
+use super::{Purpose, SparseColumn, VectorChoice, declared};
 use crate::error::{FileError, Result};
+use crate::formats::VectorForm;
 use crate::options::Side;
 use vicinal_client::{ElementType, column_name, proto};
 
@@ -33,6 +34,15 @@ pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<SparseColumn>> {
                 )))?, from)
             }
         });
+    }
+    if draft.purpose.spec().is_none() {
+        for from in declared::free(draft, VectorForm::Sparse) {
+            let own = draft.name(from).to_owned();
+            let name = draft.take_name(&own);
+            columns.push(SparseColumn { name, element: ElementType::F32, is_nullable: true, from });
+            draft.free.remove(&from);
+            draft.has_other_vectors = true;
+        }
     }
     for declared in draft.purpose.sparse() {
         if columns.iter().all(|column| column.name != declared.name) {

@@ -2,8 +2,9 @@
 
 use super::draft::{Draft, find, lookup};
 use super::packing::number_type;
-use super::{Purpose, VectorChoice, VectorColumn};
+use super::{Purpose, VectorChoice, VectorColumn, declared};
 use crate::error::{FileError, Result, listed, shown};
+use crate::formats::VectorForm;
 use crate::names::{self, VECTOR, suggests_vectors};
 use crate::options::Side;
 use crate::profile::Kind;
@@ -29,7 +30,17 @@ pub(super) fn choose(draft: &mut Draft<'_>, advice: &str) -> Result<Vec<VectorCo
     if let Some(spec) = draft.purpose.spec() {
         return for_existing(draft, spec, candidates);
     }
-    if candidates.is_empty() {
+    if draft.source.is_database() {
+        let mut others = guess(draft);
+        others.retain(|other| candidates.iter().all(|of| of.from != other.from));
+        candidates.extend(others);
+        if candidates.is_empty() && draft.needs_vectors() {
+            let reason = "it has no column of vectors; --vector COLUMN takes them from arrays, --text COLUMN searches by words, and --embed MODEL has them made";
+            return Err(draft.source.error(reason));
+        } else if candidates.is_empty() {
+            return Ok(Vec::new());
+        }
+    } else if candidates.is_empty() {
         candidates = guess(draft);
         if candidates.is_empty() && !draft.needs_vectors() {
             return do_without(draft);
@@ -46,7 +57,10 @@ pub(super) fn choose(draft: &mut Draft<'_>, advice: &str) -> Result<Vec<VectorCo
     }
     let mut columns = Vec::new();
     for candidate in candidates {
-        let (kind, packed) = new_type(draft, &candidate)?;
+        let (kind, packed) = match declared::kind(draft, candidate.from[0])? {
+            Some(kind) => (kind, NumberType::F32),
+            None => new_type(draft, &candidate)?,
+        };
         let name = draft.take_name(&candidate.name(draft));
         columns.push(candidate.place(draft, name, kind, packed));
     }
@@ -60,7 +74,7 @@ fn do_without(draft: &mut Draft<'_>) -> Result<Vec<VectorColumn>> {
         return Err(FileError(format!("{error}, or give --leave-out {name}")));
     }
     if (draft.choices.metric.is_some() || draft.choices.element.is_some())
-        && !draft.has_multi
+        && !draft.has_other_vectors
         && draft.choices.embed.is_none()
     {
         let note = "no dense vectors were found, so --metric and --element have no effect; --vector names them";
@@ -99,6 +113,10 @@ pub(super) fn are_beside(draft: &Draft<'_>, columns: &[usize]) -> bool {
 /// The columns that look like vectors; else base64 of floats; else a series of columns or the
 /// longest lists.
 fn guess(draft: &Draft<'_>) -> Vec<Candidate> {
+    if draft.source.is_database() {
+        let all = declared::free(draft, VectorForm::Dense).into_iter();
+        return all.map(|at| Candidate { from: vec![at], name: None }).collect();
+    }
     let is_open = |at: &usize| {
         let is_spoken_for = draft.types.contains_key(at)
             || draft.id_column == Some(*at)
@@ -349,6 +367,12 @@ fn only_one(draft: &mut Draft<'_>, kind: VectorType) -> Option<Candidate> {
 /// A flag that contradicts the collection is a mistake, and so is a file without a fitting vector.
 fn check(draft: &Draft<'_>, candidate: &Candidate, kind: VectorType) -> Result<(), String> {
     let other = "import into another collection";
+    let declared = draft.column(candidate.from[0]).field.vectors.as_ref();
+    // Flags for floats are not meant for the bits beside them, nor the other way round.
+    let is_for_bits = matches!(draft.choices.metric, Some(Metric::Hamming | Metric::Jaccard));
+    if declared.is_some_and(|of| (of.element == ElementType::Binary) != is_for_bits) {
+        return Ok(());
+    }
     if let Some(wanted) = draft.choices.metric.filter(|wanted| *wanted != kind.metric()) {
         return Err(format!(
             "exists with {}, not {wanted}; leave --metric out or {other}",
@@ -391,8 +415,11 @@ impl Candidate {
     fn len(&self, draft: &Draft<'_>) -> Option<usize> {
         match self.from[..] {
             [only] => {
-                let profile = &draft.column(only).profile;
-                profile.usual_length().map(|(len, _)| len).or_else(|| profile.base64_length())
+                let Column { profile, field, .. } = draft.column(only);
+                let declared = field.vectors.as_ref().map(|of| of.len);
+                declared
+                    .or(profile.usual_length().map(|(len, _)| len))
+                    .or_else(|| profile.base64_length())
             }
             _ => Some(self.from.len()),
         }
@@ -411,6 +438,7 @@ impl Candidate {
     ) -> VectorColumn {
         let (column, is_packed) = (draft.column(self.from[0]), self.is_packed(draft));
         let is_base64 = is_packed && !column.is_blob();
+        let is_nullable = draft.source.is_database() && column.field.is_nullable;
         let sent = match kind.element() {
             ElementType::F16 if column.field.element == Some(ElementType::F16) => ElementType::F16,
             ElementType::F32 | ElementType::F16 | ElementType::Bf16 => ElementType::F32,
@@ -426,6 +454,6 @@ impl Candidate {
         for at in &self.from {
             draft.free.remove(at);
         }
-        VectorColumn { name, kind, sent, is_nullable: false, from: self.from, packed, is_base64 }
+        VectorColumn { name, kind, sent, is_nullable, from: self.from, packed, is_base64 }
     }
 }

@@ -45,6 +45,7 @@ impl Column {
         match self.field.scalar {
             Some(ScalarType::Float32 | ScalarType::Float64) => Some(IdType::Int64),
             Some(ScalarType::Timestamp) => None,
+            Some(ScalarType::Int64) if self.profile.values.total() == 0 => Some(IdType::Int64),
             Some(_) | None => self.profile.id_type().filter(|_| self.field.foreign_type.is_none()),
         }
     }

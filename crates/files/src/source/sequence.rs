@@ -25,9 +25,18 @@ pub(super) struct Sequence {
     /// For each folder with a value in its name, its column, unless the file has that itself.
     folders: Vec<Option<usize>>,
     rows_of_file: u64,
+    /// The most rows that the pass asks for.
+    pub(super) rows_max: u64,
 }
 
 impl Sequence {
+    pub(super) fn new(side: Side) -> Self {
+        let header = Header { rows: Some(0), ..Header::default() };
+        let (files, fields, wanted, folders) = Default::default();
+        let (file, table, rows_of_file, rows_max) = (0, None, 0, u64::MAX);
+        Self { files, header, side, file, table, fields, wanted, folders, rows_of_file, rows_max }
+    }
+
     /// Opens each file once, so that a wrong one is found before any row is read.
     pub(super) fn open(
         inputs: Vec<Input>,
@@ -35,26 +44,16 @@ impl Sequence {
         columns: &mut Columns,
         options: &ReadOptions,
     ) -> Result<Self> {
-        let header = Header { rows: Some(0), ..Header::default() };
-        let (files, fields, wanted, folders) = Default::default();
-        let mut sequence = Self {
-            files,
-            header,
-            side,
-            file: 0,
-            table: None,
-            fields,
-            wanted,
-            folders,
-            rows_of_file: 0,
-        };
+        let mut sequence = Self::new(side);
         let (is_alone, mut empty) = (inputs.len() == 1, None);
         for input in inputs {
             let name = Arc::clone(&input.name);
             let is_empty =
                 input.head(1).map_err(|error| FileError::from(error).of(&name))?.is_empty();
             if !is_empty {
-                sequence.add(input, columns, options).map_err(|error| error.of(&name))?;
+                let file = DataFile::detect(input, options, side);
+                file.and_then(|file| sequence.add(file, columns, options))
+                    .map_err(|error| error.of(&name))?;
                 continue;
             }
             sequence
@@ -71,15 +70,21 @@ impl Sequence {
         Ok(sequence)
     }
 
-    fn add(&mut self, input: Input, columns: &mut Columns, options: &ReadOptions) -> Result<()> {
-        self.files.push(DataFile::detect(input, options, self.side)?);
+    pub(super) fn add(
+        &mut self,
+        file: DataFile,
+        columns: &mut Columns,
+        options: &ReadOptions,
+    ) -> Result<()> {
+        self.files.push(file);
         self.file = self.files.len() - 1;
-        let Header { rows, declaration, metric, .. } =
+        let Header { rows, declaration, metric, ids, is_typed, .. } =
             self.open_table(columns, options)?.header().clone();
         self.header.rows =
             self.header.rows.zip(rows).map(|(before, more)| before.saturating_add(more));
         if self.file == 0 {
             (self.header.declaration, self.header.metric) = (declaration, metric);
+            (self.header.ids, self.header.is_typed) = (ids, is_typed);
         }
         self.rewind();
         Ok(())
@@ -157,6 +162,7 @@ impl Sequence {
         self.open_table(columns, options)?;
         let table = self.table.as_mut().expect("it was just opened");
         table.select(&self.wanted);
+        table.limit(self.rows_max);
         table.advance()
     }
 

@@ -23,6 +23,9 @@ impl Source {
     /// # Errors
     /// A file that is damaged or cut off.
     pub fn survey(&mut self) -> Result<()> {
+        if self.is_database() {
+            return self.survey_database();
+        }
         self.fit_labels()?;
         self.survey_first_rows()?;
         let all = 0..self.columns.all.len();
@@ -43,6 +46,17 @@ impl Source {
             return Ok(());
         }
         self.profile((&vectors, &multi), self.surveyed_rows_max())
+    }
+
+    fn survey_database(&mut self) -> Result<()> {
+        let is_declared = |at: &usize| self.columns.all[*at].field.vectors.is_some();
+        let vectors = Vec::from_iter((0..self.columns.all.len()).filter(is_declared));
+        let rows = if self.main.header.is_typed { FIRST_ROWS } else { self.surveyed_rows_max() };
+        self.profile((&[], &vectors), rows)?;
+        for (at, column) in self.columns.all.iter_mut().enumerate() {
+            column.profile.may_repeat = self.main.header.ids != Some(at);
+        }
+        Ok(())
     }
 
     /// Learns enough to find the vectors.

@@ -14,13 +14,18 @@ pub(crate) const ROW_BYTES_MAX: usize = 32 << 20;
 
 /// One value of one row.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Cell<'a> {
+pub enum Cell<'a> {
     /// The row does not mention the column.
     Absent,
+    /// No value.
     Null,
+    /// True or false.
     Bool(bool),
+    /// A whole number.
     Int(i64),
+    /// A float of 32 bits.
     Float32(f32),
+    /// A float of 64 bits.
     Float64(f64),
     /// Microseconds since 1970.
     Timestamp(i64),
@@ -32,10 +37,13 @@ pub(crate) enum Cell<'a> {
     Field(Cow<'a, str>, Decimal),
     /// An object or an array. Its grammar has not been checked.
     Json(Cow<'a, str>),
+    /// A list of little-endian numbers.
     Numbers(NumberType, &'a [u8]),
     /// A list of lists of numbers.
     Lists(NumberType, Vec<&'a [u8]>),
+    /// Any other list.
     List(Vec<Cell<'a>>),
+    /// Bytes that may be text.
     Bytes(&'a [u8]),
     /// A value that cannot be read, with the reason.
     Broken(String),

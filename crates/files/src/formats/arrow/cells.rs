@@ -31,6 +31,7 @@ pub(super) fn field(field: &arrow_schema::Field) -> Field {
         element: item_type(kind).and_then(number_type).map(NumberType::element),
         is_nullable: field.is_nullable(),
         foreign_type: (!is_bytes && !is_readable(kind)).then(|| kind.to_string()),
+        vectors: None,
     }
 }
 
