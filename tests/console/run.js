@@ -1,12 +1,14 @@
 // Runs the flows: node run.js PROGRAM [WORDS]. The flows of one file share its servers, in order.
 
 import assert from "node:assert/strict";
+import { checks } from "./files.js";
 import * as access from "./flows/access.js";
 import * as cluster from "./flows/cluster.js";
 import * as guards from "./flows/guards.js";
 import * as health from "./flows/health.js";
 import * as ranking from "./flows/ranking.js";
 import * as rows from "./flows/rows.js";
+import * as shop from "./flows/shop.js";
 import * as words from "./flows/words.js";
 import { launch, openTab, Visit } from "./visit.js";
 
@@ -14,7 +16,7 @@ import { launch, openTab, Visit } from "./visit.js";
 /** @typedef {Record<string, (visit: Visit, ...servers: Server[]) => Promise<string | void>>} Flows a flow may return what it has measured */
 
 /** The longest first. @type {Record<string, { start: () => Promise<Server[]>, flows: Flows }>} */
-const FILES = { words, rows, health, access, cluster, guards, ranking };
+const FILES = { words, shop, rows, health, access, cluster, guards, ranking };
 
 const wanted = process.argv[3] ?? "";
 const seconds = (/** @type {number} */ since) => `${((performance.now() - since) / 1000).toFixed(1)} s`;
@@ -55,6 +57,16 @@ async function runFile(file, tab) {
     }
   }
   await Promise.all(servers.map((server) => server.kill()));
+}
+
+for (const [claim, check] of Object.entries(checks).filter(([claim]) => `files: ${claim}`.includes(wanted))) {
+  try {
+    await check();
+    passed += 1;
+    console.log(`ok files: ${claim}`);
+  } catch (error) {
+    fail(`files: ${claim}`, error);
+  }
 }
 
 // Three at a time: a flow spends much of its time waiting.

@@ -1,4 +1,4 @@
-// Makes the console's copies of Preact and htm from the locked packages. With `--write` it
+// Makes the console's copies of Preact, htm and marked from the locked packages. With `--write` it
 // replaces them, and otherwise it fails if they differ.
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -7,6 +7,7 @@ const COPIES = [
   ["preact.js", "preact", "dist/preact.module.js"],
   ["hooks.js", "preact", "hooks/dist/hooks.module.js"],
   ["htm.js", "htm", "dist/htm.module.js"],
+  ["marked.js", "marked", "lib/marked.esm.js"],
 ];
 
 /** @param {string} path */

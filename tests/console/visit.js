@@ -32,7 +32,9 @@ export async function openTab(browser) {
   if (process.env.CONSOLE_FROM_SOURCE) {
     await context.route(/:\d+\/console\//, (route) => {
       const path = new URL(route.request().url()).pathname.slice("/console/".length) || "index.html";
-      return route.fulfill({ path: join(SOURCE, path), headers: { "content-security-policy": POLICY } });
+      // The page itself comes from the program, which makes its policy.
+      if (path === "index.html") return route.continue();
+      return route.fulfill({ path: join(SOURCE, path.replace("manual/", "../../../docs/")) });
     });
   }
   return context.newPage();
@@ -48,6 +50,8 @@ export class Visit {
   constructor(page, origin) {
     this.page = page;
     this.origin = origin;
+    /** Those that the page may ask. */
+    this.origins = [origin];
     // Chromium reports a violation of the policy as an error on its console.
     page.on("console", (message) => {
       const text = `${message.text()} ${message.location().url}`;
@@ -55,7 +59,7 @@ export class Visit {
     });
     page.on("pageerror", (error) => this.faults.push(error.stack ?? error.message));
     page.on("dialog", (dialog) => this.faults.push(`a script has said ${dialog.message()}`) && dialog.dismiss());
-    page.on("request", (request) => new URL(request.url()).origin === origin || this.faults.push(`a request to ${request.url()}`));
+    page.on("request", (request) => this.origins.includes(new URL(request.url()).origin) || this.faults.push(`a request to ${request.url()}`));
   }
 
   /** Leaves the tab as it was found. */

@@ -93,3 +93,13 @@ interface Search {
   diverse?: number;
   highlight?: boolean;
 }
+
+/** A value in a file. What JSON does not spell as a text stays JSON. */
+type Cell = string | import("./lib/json.js").JsonText | null;
+type FileRow = { line: number; cells: Map<string, Cell>; fault?: string };
+
+/** How a column writes its values: the decimal mark, and whether the day or the month comes first. */
+type Spelling = { mark?: string; order?: string; isJson?: boolean };
+
+/** What the user says about a file. The rest is guessed. */
+type Reading = { encoding?: string; separator?: string; namesLine?: string; mark?: string; order?: string };

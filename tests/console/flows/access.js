@@ -70,13 +70,13 @@ export const flows = {
     await visit.signIn(key);
     await visit.sees("orders", "tbody");
     await visit.picture("overview-tenant");
-    const pages = { Browser: "1 to 2 of 2 rows", Playground: "Rows like", Map: "All 2 rows", Indexes: "Declaration", Access: 'tenant = "acme"', Overview: "orders" };
+    const pages = { Browser: "1 to 2 of 2 rows", Playground: "Rows like", Map: "All 2 rows", Schema: "May be null", Indexes: "Declaration", Access: 'tenant = "acme"', Overview: "orders" };
     for (const [page, text] of Object.entries(pages)) {
       await visit.click(page);
       await visit.sees(text);
       if (page === "Playground") await visit.click("acme").then(() => visit.sees("Your row rule hides costs and work"));
       await visit.settled();
-      assert.doesNotMatch(await visit.page.locator("body").innerText(), /rival|secrets|New row|Topology|Permission denied/);
+      assert.doesNotMatch(await visit.page.locator("body").innerText(), /rival|secrets|New row|New collection|Load a file|Add a column|Snapshots|Topology|Permission denied/);
     }
     await visit.open("health");
     await visit.sees("This page is for admins");

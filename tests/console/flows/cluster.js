@@ -73,6 +73,21 @@ export const flows = {
     await node.getByText("up", { exact: true }).waitFor();
   },
 
+  async "a file is loaded into two shards, and a snapshot has its rows"(visit, first) {
+    await enter(visit, first);
+    await visit.open("new-collection");
+    await visit.page.locator("input[type=file]").setInputFiles({ name: "colours.csv", mimeType: "text/csv", buffer: Buffer.from("name\nred\ngreen\nblue") });
+    await visit.sees("green");
+    await visit.fill({ Shards: "2" });
+    await visit.click("Create");
+    await visit.sees("Search by words");
+    await visit.click("Snapshots");
+    await visit.click("Take a snapshot");
+    await visit.fill({ Of: "colours" });
+    await visit.confirm("Take snapshot");
+    await visit.sees("3 rows", "td");
+  },
+
   async "the topology shows a killed node"(visit, first, _, third) {
     await enter(visit, first);
     await visit.open("topology");

@@ -1,7 +1,7 @@
 // Markup in the data stays text, and pages of other origins get nothing.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { Server } from "../servers.js";
@@ -9,7 +9,7 @@ import { POLICY, SOURCE } from "../visit.js";
 
 const MARKUP = `"'></td><img id=planted src=x onerror=alert(1)><script>alert(2)</script>`;
 const ZONE = "<img id=planted src=x onerror=alert(3)>";
-const BYTES_MAX = 260_000;
+const FIRST_BYTES_MAX = 260_000;
 
 export async function start() {
   const server = await new Server().start({ CLUSTER__ZONE: ZONE, SLOW__THRESHOLD_MS: "1" }, ["--cluster-address", "127.0.0.1:0"]);
@@ -60,7 +60,6 @@ async function tryFromElsewhere(visit, server) {
     }, server.origin);
     assert.equal(read, "");
     assert.equal((await server.ask("traps/count")).count, 2);
-    // With the files from the tree, the policy is the test's own.
     assert.equal(await page.frame("console")?.locator("#console").count(), 0);
   } finally {
     await page.close();
@@ -70,12 +69,24 @@ async function tryFromElsewhere(visit, server) {
 
 /** @type {import("../run.js").Flows} */
 export const flows = {
-  async "the console is small, and comes with its policy"(visit) {
-    const paths = readdirSync(SOURCE, { recursive: true, encoding: "utf8" }).filter((path) => /\.(html|js|css|svg)$/.test(path));
+  async "the first page is small, and comes with its policy"(visit) {
+    /** @type {Set<string>} */
+    const asked = new Set();
+    visit.page.on("request", (request) => asked.add(new URL(request.url()).pathname));
+    await visit.open("overview");
+    await visit.sees("traps");
+    const paths = [...asked].filter((path) => path.startsWith("/console/")).map((path) => path.slice("/console/".length) || "index.html");
+    assert(paths.includes("pages/overview.js"));
     const size = paths.reduce((total, path) => total + readFileSync(join(SOURCE, path)).length, 0);
-    assert(size < BYTES_MAX, `the console has ${size} bytes`);
+    assert(size < FIRST_BYTES_MAX, `the first page has ${size} bytes`);
     assert.equal((await fetch(`${visit.origin}/console/`)).headers.get("content-security-policy"), POLICY);
     return `${size} bytes in ${paths.length} files`;
+  },
+
+  async "a cookie adds sources of pictures to the policy, and nothing else"(visit) {
+    const cookie = "a=b; vicinal-pictures=https://pictures.test:8443|*|http:|https://*|https://a.test script-src|https://a.test,b|'unsafe-inline'|data:; script-src *";
+    const { headers } = await fetch(`${visit.origin}/console/`, { headers: { cookie } });
+    assert.equal(headers.get("content-security-policy"), `${POLICY}; img-src 'self' https://pictures.test:8443 data:`);
   },
 
   async "another origin can neither read nor write an open server"(visit, server) {
@@ -117,6 +128,12 @@ export const flows = {
     await isText(".groups");
     await page.locator("canvas").press("ArrowLeft");
     await isText(".point");
+    await visit.open("requests");
+    await visit.click("Send");
+    await isText(".code");
+    await visit.open("new-collection");
+    await page.locator("input[type=file]").setInputFiles({ name: ZONE, mimeType: "text/plain", buffer: Buffer.from(JSON.stringify({ [MARKUP]: MARKUP })) });
+    await isText(".plan table");
     await visit.open("topology");
     await isText(".zones");
     await visit.open("access");

@@ -24,6 +24,7 @@ export const flows = {
     await visit.sees("Newest first");
     await visit.pictures("health-empty");
     await visit.click("Overview");
+    await visit.page.getByText("From a terminal").click();
     await runCommand(await visit.page.locator(".welcome pre").innerText());
     const texts = { Browser: "has no rows", Playground: "no rows to search", Map: "no vectors to draw", Indexes: "No segments" };
     for (const [page, text] of Object.entries(texts)) {
@@ -54,6 +55,9 @@ export const flows = {
     await visit.click("Slow requests");
     await visit.sees("Caller");
     await visit.audit("health-slow");
+    await visit.click("Grouped");
+    await visit.sees(/Rows.Insert notes.*longest: .*1 request/, ".fold");
+    await visit.pictures("health-grouped");
     await visit.click("Jobs");
     await visit.sees("Threads");
     await visit.audit("health-jobs");

@@ -65,6 +65,16 @@ export const flows = {
     await visit.sees('query = q.Formula("score + id", query)');
   },
 
+  async "a model makes the vectors of a file's rows"(visit, server) {
+    await visit.open("new-collection");
+    await visit.page.locator("input[type=file]").setInputFiles({ name: "lines.csv", mimeType: "text/csv", buffer: Buffer.from("line\naaa\nccc") });
+    await visit.sees("aaa");
+    await visit.fill({ "Model that makes vectors": "mini", "From the column": "line" });
+    await visit.click("Create");
+    await visit.sees("Search by a sentence");
+    assert.equal((await server.ask("lines/search", { about: "c" })).hits[0].id, "1");
+  },
+
   async "the new columns are shown, written and searched"(visit, server) {
     await visit.open("indexes", { c });
     await visit.sees("made of body by the model mini");

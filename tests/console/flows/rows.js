@@ -214,6 +214,12 @@ export const flows = {
     await visit.click("o'neil");
     await visit.sees("of 2 rows");
     assert.equal((await server.ask("wiki/count")).count, 2);
+    await server.ask("wiki/insert", { rows: [1, 2].map((id) => ({ id, org: "zeta", title: `zeta ${id}`, vector: [0, 0] })) });
+    await visit.open("browser", { c: "wiki" });
+    for (const hasText of ["zeta 2", "minutes"]) await visit.page.locator("tr", { hasText }).getByRole("checkbox").check();
+    await visit.click("Delete selected");
+    await visit.confirm("Delete rows");
+    assert.deepEqual((await server.ask("wiki/scroll", { order_by: "id" })).rows.map((/** @type {Row} */ row) => row.title), ["zeta 1", "page 2"]);
   },
 
   async "a dropped collection and a stopped server are named, and the page comes back"(visit, server) {

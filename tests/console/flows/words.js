@@ -75,7 +75,7 @@ export const flows = {
     await visit.fill({ "Why is a row found, or not?": MONSOON });
     await visit.click("Explain the row");
     await visit.sees(/^rank 1, score/);
-    await visit.click(`Similar to row ${MONSOON}`);
+    await visit.click(`Search by it: row ${MONSOON}`);
     await visit.sees("By phase");
     await visit.sees("By segment, with the ways not taken");
     await visit.click("Time every way");

@@ -4,7 +4,7 @@ import { call } from "./api.js";
 import { may } from "./session.js";
 
 /** Lists the collections of all databases that the caller's grants or the server's stats name.
- * @param {Wire.WhoAmIResponse} caller @param {string} named one more database @param {AbortSignal} signal
+ * @param {Wire.WhoAmIResponse} caller @param {string} named one more database @param {AbortSignal} [signal]
  * @returns {Promise<Place[]>} */
 export async function listCollections(caller, named, signal) {
   const scopes = caller.roles.flatMap((role) => role.grants.map((grant) => grant.scope));
@@ -29,6 +29,13 @@ export const textIndexes = (described) => described.texts?.indexes ?? [];
 
 /** The columns whose vectors a model makes. @param {Description} described */
 export const embeddedNames = ({ spec }) => spec.vectors.filter(({ embed }) => embed).map(({ name }) => name);
+
+/** @param {Description} described */
+export const allColumns = ({ spec, sparse, multi }) => [...spec.columns, ...spec.vectors, ...(sparse?.columns ?? []), ...(multi?.columns ?? [])];
+
+/** The columns that every new row must bring. @param {Description} described */
+export const requiredNames = (described) =>
+  allColumns(described).filter((of) => !of.nullable && !("default_value" in of && of.default_value) && !("embed" in of && of.embed)).map(({ name }) => name);
 
 /** The names of the dense vector columns, the default one first. @param {Description} described */
 export function vectorNames({ spec }) {

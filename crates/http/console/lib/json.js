@@ -60,7 +60,7 @@ export function indent(text) {
 export const compact = (text) => Array.from(tokens(text, 0), ({ from, to }) => text.slice(from, to)).join("");
 
 /** Finds the members of the object or array at `start`. @param {string} text @param {number} start */
-function members(text, start) {
+export function members(text, start) {
   const found = [];
   let [depth, key, from, to] = [0, "", -1, -1];
   if (!"{[".includes(text[start])) return [];

@@ -9,7 +9,7 @@ const asError = (thrown) => (thrown instanceof Error ? thrown : new Error(String
  * Loads now, whenever `inputs` change, and every `everyMs` while the tab is in view. The last
  * answer stays until the next one is there. After an error it stays only if the inputs are the same.
  * @template T
- * @param {(signal: AbortSignal) => Promise<T> | undefined} load
+ * @param {(signal: AbortSignal) => Promise<T | undefined> | undefined} load
  * @param {unknown[]} inputs
  * @param {number} [everyMs]
  * @returns {Loaded<T>}

@@ -5,10 +5,15 @@ import { hasCode, request } from "./api.js";
 /** Each right includes those before it. @type {Right[]} */
 export const RIGHTS = ["read", "write", "manage", "admin"];
 
+/** Whether the browser has the cookie of a session. */
+export let isSignedIn = false;
+
 /** @returns {Promise<Wire.WhoAmIResponse | null>} null if nobody is signed in */
 export async function whoAmI() {
   try {
-    return await request("GET", "/v1/session");
+    const caller = await request("GET", "/v1/session");
+    isSignedIn = !isOpen(caller);
+    return caller;
   } catch (error) {
     if (hasCode(error, "unauthenticated")) return null;
     throw error;
@@ -39,6 +44,9 @@ export const levelOf = (grant) => RIGHTS.findIndex((right) => grant.right === `R
 
 /** Whether a scope includes another. @param {string} wide @param {string} narrow */
 export const covers = (wide, narrow) => (wide.endsWith("*") ? narrow.startsWith(wide.slice(0, -1)) : wide === narrow);
+
+/** @param {Wire.WhoAmIResponse} caller @param {Right} right */
+export const maySomewhere = (caller, right) => isOpen(caller) || caller.roles.some((role) => role.grants.some((grant) => levelOf(grant) >= RIGHTS.indexOf(right)));
 
 /** Whether the caller has a right on a collection, or else on everything.
  * @param {Wire.WhoAmIResponse} caller @param {Right} right @param {Place} [place] */

@@ -6,6 +6,7 @@ import { useLoad } from "../lib/load.js";
 import { link, linkWith, nameOf, placeOf } from "../lib/route.js";
 import { html, useEffect } from "../lib/view.js";
 import { Choice, Empty, Head, Problem, shown } from "../parts/basics.js";
+import { pageOf } from "../parts/navigation.js";
 import { NoCollections } from "./sample.js";
 
 /** @typedef {Page & { entry: import("../parts/navigation.js").Entry }} Props */
@@ -20,7 +21,7 @@ export function WithCollection(props) {
   useEffect(() => {
     if (first) location.replace(linkWith({ c: first }));
   }, [first]);
-  const choose = (/** @type {string} */ c) => (location.hash = link(entry.title.toLowerCase(), { c }));
+  const choose = (/** @type {string} */ c) => (location.hash = link(pageOf(entry), { c }));
   const options = query.c && !names.includes(query.c) ? [query.c, ...names] : names;
   return html`<${Head} title=${entry.title}>
       ${query.c && html`<${Choice} label="Collection" options=${options} value=${query.c} onValue=${choose} />`}

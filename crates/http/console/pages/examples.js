@@ -23,8 +23,8 @@ export function exampleLinks(search, id, key) {
   const [like, unlike] = [own?.like ?? (own?.id ? [own.id] : []), own?.unlike ?? []];
   const others = like.filter((other) => other !== id);
   /** @param {string} side @param {string[]} like @param {string[]} unlike */
-  const link = (side, like, unlike) => html`<a aria-label="${side} like this: row ${id}"
-    href=${linkWith({ like: listed(like), unlike: listed(unlike), key, id: "", about: "", text: "" })}>${side} like this</a>`;
+  const link = (side, like, unlike) => html`<a class="button" title="${side} like this" aria-label="${side} like this: row ${id}"
+    href=${linkWith({ like: listed(like), unlike: listed(unlike), key, id: "", about: "", text: "" })}>${side === "More" ? "+" : "−"}</a>`;
   return html`${link("More", [...like, id], unlike)}${others.length > 0 && link("Less", others, [...unlike, id])}`;
 }
 

@@ -1,7 +1,7 @@
 // EXPLAIN as bars: phases, nodes, stages, and the ways through each segment.
 
 import { send } from "../lib/api.js";
-import { bytes, capital, count, counted, figure, micros, most, spoken, sum } from "../lib/format.js";
+import { bytes, capital, count, counted, figure, micros, most, percent, spoken, sum } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { html, useState } from "../lib/view.js";
 import { badge, bar, Card, facts, Field, Fold, shown, useFirst, warnings } from "../parts/basics.js";
@@ -10,6 +10,19 @@ import { stackedBar } from "../parts/plot.js";
 
 /** How often each way runs when all are timed. */
 const ROUNDS = 5;
+
+/** What each way through a segment does. @type {Record<string, string | undefined>} */
+const WAYS = {
+  skip: "no row passes the filter",
+  index: "asks the index",
+  codes: "compares short codes first, and then the best rows",
+  survivors: "scores each row that passes the filter",
+  scan: "compares with every row",
+  "partial index": "asks an index of only the rows that pass",
+  maxscore: "skips rows that cannot reach the best scores",
+  "all lists": "scores every row that has one of the terms",
+  pruned: "finds candidates by the heaviest terms, and scores those",
+};
 
 /** @typedef {{ name: View, us?: number, isTaken?: boolean, note?: View }} Timed */
 
@@ -32,11 +45,11 @@ export function Plan({ place, search }) {
   <//>`;
 }
 
-/** Times on one scale. @param {Timed[]} items */
-export function timeBars(items) {
+/** Times on one scale. @param {Timed[]} items @param {(us: number) => string} [format] */
+export function timeBars(items, format = micros) {
   const top = most(items, ({ us }) => us ?? 0);
   return html`<ul class="times">${items.map(({ name, us, isTaken = true, note }) => html`<li class=${isTaken ? "" : "muted"}>
-    <span>${name}</span>${bar((us ?? 0) / top, isTaken ? "" : "faint")}<b>${us === undefined ? "–" : micros(us)}</b>
+    <span>${name}</span>${bar((us ?? 0) / top, isTaken ? "" : "faint")}<b>${us === undefined ? "–" : format(us)}</b>
     ${note && html`<small>${note}</small>`}
   </li>`)}</ul>`;
 }
@@ -47,9 +60,8 @@ function summary({ analysis, predicted, far, ...plan }) {
   /** @type {[string, number][]} */
   const times = phases.map((phase) => [phase, analysis?.[`${phase}_us`] ?? 0]);
   const phased = sum(times, ([, us]) => us);
-  const placed = { PLACEMENT_INLINE: "inline", PLACEMENT_POOL: "on one thread", PLACEMENT_SPREAD: `on ${plan.threads} threads`, PLACEMENT_UNSPECIFIED: "" };
+  const placed = { PLACEMENT_INLINE: "at once, without a queue", PLACEMENT_POOL: "on one thread", PLACEMENT_SPREAD: `on ${plan.threads} threads`, PLACEMENT_UNSPECIFIED: "" };
   return html`${facts([
-      ["Took", analysis && micros(analysis.total_us)],
       ["Predicted", plan.predicted_latency_us > 0 && micros(plan.predicted_latency_us)],
       ["Distances", analysis?.distances ? count(analysis.distances) : ""],
       ["Reads", predicted && bytes(predicted.memory_bytes)],
@@ -59,7 +71,7 @@ function summary({ analysis, predicted, far, ...plan }) {
     ])}
     ${warnings(plan.missing_rows)}
     ${plan.stages.length === 0 && !predicted && html`<p class="muted">Your row rule hides costs and work.</p>`}
-    ${phased > 0 && html`<h3>By phase</h3>${stackedBar([...times, ["between", (analysis?.total_us ?? 0) - phased]], micros)}`}`;
+    ${phased > 0 && html`<h3>By phase</h3>${stackedBar([...times, ["between", (analysis?.total_us ?? 0) - phased]], (us) => percent(us / Math.max(phased, analysis?.total_us ?? 0)))}`}`;
 }
 
 /** @param {Plain.ExplainResponse} plan */
@@ -89,7 +101,7 @@ function stages({ stages }) {
     return { name, us, note: html`${work}, hands up ${counted(found, "row")} ${verdict} ${terms}` };
   });
   const detailed = stages.filter(({ words, segments }) => words.length || segments.length);
-  return html`<h3>By stage</h3>${timeBars(items)}
+  return html`<h3>By stage, as shares of the time</h3>${timeBars(items, (us) => percent(us / (sum(stages, (stage) => stage.us) || 1)))}
     <div>${detailed.map((stage, at) => html`<${Fold} summary=${html`<span>Inside the stage <b>${stage.name}</b></span>`} open=${at === 0}
       show=${() => html`<${Stage} stage=${stage} />`} />`)}</div>`;
 }
@@ -103,16 +115,19 @@ function Stage({ stage: { words, segments, why } }) {
     ${first.map(({ shard, segment, rows, passing_rows, ways, blocks_read, blocks_skipped, candidates, recall }) => html`
       <small>Segment ${segment} of shard ${shard}: ${passing(rows, passing_rows)}${
         blocks_read ? `, ${count(blocks_read)} of ${counted(blocks_read + blocks_skipped, "block")} read` : ""}${
-        candidates ? `, ${counted(candidates, "candidate")}` : ""}${recall ? `, expects recall ${figure(recall)}` : ""}</small>
-      ${timeBars(ways.map(({ way, predicted_us }, at) => ({ name: wayName(way.replaceAll("_", " ").toLowerCase(), at === 0), us: predicted_us, isTaken: at === 0 })))}`)}
+        candidates ? `, ${counted(candidates, "candidate")}` : ""}${recall ? `, expects recall ${figure(recall)}` : ""}${ways.length > 0 && ". Predicted:"}</small>
+      ${timeBars(ways.map(({ way, predicted_us }, at) => ({ ...named(way, at === 0), us: predicted_us })))}`)}
     ${more}`;
 }
 
 /** @param {number} rows @param {number} passed */
 const passing = (rows, passed) => (rows === passed ? counted(rows, "row") : `${count(passed)} of ${counted(rows, "row")} pass`);
 
-/** @param {string} way @param {boolean} isTaken */
-export const wayName = (way, isTaken) => html`${capital(way)} ${isTaken && badge("taken", "accent")}`;
+/** A way, with what it does. @param {string} way @param {boolean} isTaken */
+export function named(way, isTaken) {
+  const word = spoken(way, "PLAN_WAY");
+  return { name: html`${capital(word)} ${isTaken && badge("taken", "accent")}`, note: WAYS[word], isTaken };
+}
 
 /** @param {{ segments: Plain.SegmentPlan[] }} props */
 function Segments({ segments }) {
@@ -120,7 +135,7 @@ function Segments({ segments }) {
   if (first.length === 0) return null;
   const folds = first.map((plan, at) => {
     const summary = html`<span class="grow">Segment ${plan.segment} of shard ${plan.shard} <small>${passing(plan.rows, plan.passing_rows)}</small></span>
-      ${plan.analysis && html`<b>${micros(plan.analysis.us)}</b>`}`;
+      ${plan.analysis && html`<b>${percent(plan.analysis.us / (sum(segments, (of) => of.analysis?.us ?? 0) || 1))}</b>`}`;
     const show = () => html`<small>${capital(spoken(plan.state, "SEGMENT_STATE"))}, ${plan.index}. The bars are predictions, unless they say measured.</small>
       ${timeBars(plan.ways.map(wayOf))}`;
     return html`<${Fold} key="${plan.shard} ${plan.segment}" summary=${summary} open=${at === 0} show=${show} />`;
@@ -130,7 +145,9 @@ function Segments({ segments }) {
 
 /** @param {Plain.PlanCandidate} candidate @returns {Timed} */
 function wayOf({ way, chosen, effort, predicted, recall, reason, run, is_far }) {
+  const { name, note: meaning } = named(way, chosen);
   const note = [
+    meaning,
     run && `measured, with recall ${run.recall.toFixed(2)}`,
     run && predicted && `predicted ${micros(predicted.latency_us)}`,
     effort > 0 && `effort ${count(effort)}`,
@@ -138,6 +155,5 @@ function wayOf({ way, chosen, effort, predicted, recall, reason, run, is_far }) 
     is_far && "reads from the store",
     reason,
   ];
-  const name = wayName(spoken(way, "PLAN_WAY"), chosen);
   return { name, us: run?.us ?? predicted?.latency_us, isTaken: chosen, note: note.filter(Boolean).join("; ") };
 }

@@ -145,7 +145,7 @@ function Point({ place, described, query, id, tenant }) {
     if (!row) return html`<p class="muted">This row is gone.</p>`;
     const key = keyOf(described, row);
     return html`<header><h2>Row ${briefId(row.id)}</h2><div class="line">
-        <a href=${link("browser", { c: query.c, row: row.id, key })}>Open</a><a href=${link("playground", { c: query.c, id: row.id, key })}>Similar</a>
+        <a href=${link("browser", { c: query.c, row: row.id, key })}>Open</a><a href=${link("playground", { c: query.c, id: row.id, key })}>Search by it</a>
       </div></header>
       <dl class="values">${columns.map((name) => html`<dt>${name}</dt><dd>${brief(row[name])}</dd>`)}</dl>`;
   });

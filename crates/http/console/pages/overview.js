@@ -5,11 +5,12 @@ import { isVeiled, listCollections, shardKey, shardsAfterSplits, textIndexes } f
 import { age, bytes, count, counted, figure, micros, percent, spoken, sum } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { change, link, nameOf } from "../lib/route.js";
-import { may } from "../lib/session.js";
+import { may, maySomewhere } from "../lib/session.js";
 import { html, useState } from "../lib/view.js";
 import { cpu, failures, latency, memory, rate, SEARCHES, WRITES } from "../lib/windows.js";
-import { badge, Card, Field, Head, shown, silentNodes, useFirst, warnings } from "../parts/basics.js";
+import { badge, Card, Field, Fold, Head, shown, silentNodes, table, useFirst, warnings } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
+import { handTo, useDrop } from "../parts/drop-zone.js";
 import { findings } from "../parts/findings.js";
 import { sparkline, stackedBar } from "../parts/plot.js";
 import { lacksWords, loadWords, NoCollections } from "./sample.js";
@@ -26,6 +27,7 @@ export function Overview({ caller, query }) {
     all.length ? html`<${Collections} caller=${caller} places=${all} reload=${places.reload} />` : html`<${NoCollections} caller=${caller} />`;
   return html`<${Head} title="Overview" about=${about}>
       ${may(caller, "read") && !may(caller, "manage") && html`<button type="button" onClick=${askDatabase}>Open another database</button>`}
+      ${maySomewhere(caller, "manage") && html`<a class="button" href=${link("new-collection")}>New collection</a>`}
     <//>
     ${stats.data?.log?.failure && warnings([`The log has failed, and writes are refused: ${stats.data.log.failure}`])}
     ${isAdmin && !isDown && html`<${Tiles} />`}
@@ -56,11 +58,14 @@ function Tiles() {
       const value = now && measure(now);
       return value === undefined ? "–" : format(value);
     };
+    /** Rare things are told by the minute. @param {string} name @param {import("../lib/windows.js").Measure} measure
+     * @returns {[string, import("../lib/windows.js").Measure, (value: number) => string]} */
+    const paced = (name, measure) => (((now && measure(now)) ?? 0) < 10 ? [`${name} a minute`, measure, (value) => count(value * 60)] : [`${name} a second`, measure, count]);
     /** @type {[string, import("../lib/windows.js").Measure, (value: number) => string, string][]} */
     const tiles = [
-      ["Searches a second", rate(SEARCHES, "items"), figure, `${read(failures, (errors) => counted(errors, "request"))} failed`],
+      [...paced("Searches", rate(SEARCHES, "items")), `${read(failures, (errors) => counted(errors, "request"))} failed`],
       ["Search time, p99", latency(SEARCHES, 0.99), micros, `median ${read(latency(SEARCHES, 0.5), micros)}`],
-      ["Rows written a second", rate(WRITES, "items"), figure, `p99 ${read(latency(WRITES, 0.99), micros)}`],
+      [...paced("Rows written", rate(WRITES, "items")), `p99 ${read(latency(WRITES, 0.99), micros)}`],
       ["CPU", cpu, percent, `of ${figure(now?.resources?.cores ?? 0)} cores`],
       ["Memory, at most", memory, bytes, `of ${bytes(now?.resources?.memoryLimitBytes ?? 0)}`],
     ];
@@ -79,17 +84,22 @@ function Findings() {
   return html`<${Card} title="Findings">${shown(found, (answer) => findings(answer, { open: false }))}<//>`;
 }
 
+/** A part of the memory counts for the first of these that fits its name. @type {[string, RegExp][]} */
+const MEMORY_USES = [["caches", /cache|buffers/], ["work under way", /builds|their way|messages|groups/], ["rows and indexes", /segment|id maps|tombstones|index|files/], ["the program itself", /./]];
+
 /** @param {Wire.StatsResponse} stats */
 function memoryOf({ memory }) {
   const components = [...(memory?.components ?? [])].sort((a, b) => Number(b.bytes) - Number(a.bytes));
   /** @type {[string, number][]} */
-  const largest = components.slice(0, 7).map((component) => [component.name, Number(component.bytes)]);
-  return stackedBar([...largest, ["smaller ones", sum(components.slice(7), (component) => component.bytes)]], bytes);
+  const uses = MEMORY_USES.map((use) => [use[0], sum(components.filter(({ name }) => MEMORY_USES.find(([, names]) => names.test(name)) === use), (part) => part.bytes)]);
+  const parts = () => table("Memory", ["Part", "#Size"], components.map((part) => [part.name, bytes(part.bytes)]));
+  return html`${stackedBar(uses.map(([name, size]) => [name, size > sum(uses, (use) => use[1]) / 1000 ? size : 0]), bytes)}<${Fold} summary="All parts" show=${parts} />`;
 }
 
 /** @param {{ caller: Wire.WhoAmIResponse, places: Place[], reload: () => void }} props */
 function Collections({ caller, places, reload }) {
   const [wanted, setWanted] = useState("");
+  useDrop(handTo(link("new-collection")));
   const matching = places.filter((place) => nameOf(place).toLowerCase().includes(wanted.toLowerCase()));
   const [first, more] = useFirst(matching, 20);
   const find = (places.length > 8 || wanted) && html`<input type="search" data-main aria-label="Find a collection"

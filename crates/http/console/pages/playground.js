@@ -6,15 +6,15 @@ import { useLoad } from "../lib/load.js";
 import { change, linkWith } from "../lib/route.js";
 import { html, useLayoutEffect, useState } from "../lib/view.js";
 import { Check, Choice, Empty, Field, Fold, shown } from "../parts/basics.js";
+import { useColumns } from "../parts/columns.js";
 import { FilterField } from "../parts/filter.js";
-import { brief, tellingColumns } from "../parts/values.js";
+import { brief, hitColumns, tellingColumns } from "../parts/values.js";
 import { idsOf } from "./examples.js";
 import { Plan } from "./explain.js";
 import { Hits } from "./hits.js";
 import { RequestCode } from "./request-code.js";
 
-/** The columns that a hit shows. */
-const COLUMNS_MAX = 4;
+const ID_BYTES_MAX = 512;
 const OPTIONS = ["aim", "amount", "fuse", "column", "index", "all", "syntax", "typos", "prefix", "formula", "diverse"];
 const KEYS = ["text", "about", "id", "like", "unlike", "key", "filter", "k", ...OPTIONS];
 
@@ -23,30 +23,39 @@ export function Playground(props) {
   const { place, described, query } = props;
   const asked = Object.fromEntries(KEYS.map((key) => [key, query[key] ?? ""]));
   const isAsked = Boolean(asked.text || asked.about || asked.id || asked.like);
+  const [columns, chooser] = useColumns(props, "hits", { all: tellingColumns(described), usual: hitColumns(described) });
   const found = useLoad(
-    (signal) => {
+    async (signal) => {
       if (!isAsked) return undefined;
-      const search = searchOf(asked, described);
-      return send(place, "search", search, { signal }).then((answer) => ({ search, answer, at: performance.now() }));
+      const search = { ...searchOf(asked, described, await soughtOf(asked, props, signal)), columns: withKey(described, columns) };
+      return { search, answer: await send(place, "search", search, { signal }), at: performance.now() };
     },
-    [asked],
+    [asked, columns],
   );
   /** @param {{ search: Search, answer: Verbs["search"], at: number }} result */
   const show = ({ search, answer, at }) => html`<div class="columns results" key=${at} aria-busy=${found.isLoading}>
-    <${Hits} ...${props} search=${search} answer=${answer} />
+    <${Hits} ...${props} search=${search} answer=${answer} chooser=${chooser} />
     <div class="stack"><${Plan} place=${place} search=${search} /><${RequestCode} ...${props} search=${search} /></div>
   </div>`;
   return html`<${Question} ...${props} asked=${asked} onAsk=${(/** @type {Query} */ next) => change(next) || found.reload()} />
     ${isAsked ? shown(found, show) : html`<${Invitation} ...${props} />`}`;
 }
 
-/** @param {Record<string, string>} asked @param {Description} described @returns {Search} */
-function searchOf({ text, about, id, like, unlike, key, filter, k, aim, amount, fuse, column, index, formula, diverse, ...ticks }, described) {
+/** A string id may look like a vector. If there is such a row, it is meant.
+ * @param {Record<string, string>} asked @param {CollectionPage} page @param {AbortSignal} signal */
+async function soughtOf({ id, key }, { place, described }, signal) {
+  const question = { filter: "id = {id}", parameters: { id }, key: key || undefined };
+  const mayBeBoth = described.types.id === "string" && /^\s*[[{]/.test(id) && id.length <= ID_BYTES_MAX;
+  return mayBeBoth && (await send(place, "count", question, { signal })).count > 0 ? { id } : (vectorOf(id) ?? { id });
+}
+
+/** @param {Record<string, string>} asked @param {Description} described @param {Pick<Search, "id" | "vector">} sought @returns {Omit<Search, "columns">} */
+function searchOf({ text, about, id, like, unlike, key, filter, k, aim, amount, fuse, column, index, formula, diverse, ...ticks }, described, sought) {
   const ticked = (/** @type {string} */ name) => (ticks[name] ? true : undefined);
   const reading = { all_words: ticked("all"), syntax: ticked("syntax"), typos: ticked("typos"), prefix: ticked("prefix") };
   const byWords = text && { text, text_index: index || undefined, ...reading, highlight: true };
   const byVector = (id || about || like) && {
-    ...(id && (vectorOf(id) ?? { id })),
+    ...(id && sought),
     ...(about && { about }),
     ...(like && { like: idsOf(like), unlike: unlike ? idsOf(unlike) : undefined }),
     vector_column: column || (about ? embeddedNames(described).find((name) => name === described.spec.default_vector) ?? embeddedNames(described)[0] : neededVector(described)),
@@ -63,7 +72,6 @@ function searchOf({ text, about, id, like, unlike, key, filter, k, aim, amount, 
     k: numberOf("The number of hits", k || "10"),
     key: key || undefined,
     filter: filter || undefined,
-    columns: withKey(described, tellingColumns(described).slice(0, COLUMNS_MAX)),
   };
 }
 

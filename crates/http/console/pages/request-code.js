@@ -12,7 +12,7 @@ import { Card, Code, Switch } from "../parts/basics.js";
 const literal = (value) => JSON.stringify(value);
 
 /** @param {string} text */
-const shellWord = (text) => `'${text.replaceAll("'", "'\\''")}'`;
+export const shellWord = (text) => `'${text.replaceAll("'", "'\\''")}'`;
 
 /** @param {object} options */
 const present = (options) => Object.entries(options).filter(([, value]) => value !== undefined);

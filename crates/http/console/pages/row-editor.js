@@ -1,7 +1,8 @@
 // Changing and adding rows. Only the columns that the user has touched are sent.
 
 import { send } from "../lib/api.js";
-import { isVector, keyOf, shardKey } from "../lib/catalogue.js";
+import { allColumns, isVector, keyOf, requiredNames, shardKey } from "../lib/catalogue.js";
+import { counted } from "../lib/format.js";
 import { compact, JsonText, stringify } from "../lib/json.js";
 import { html, useId, useState } from "../lib/view.js";
 import { Check } from "../parts/basics.js";
@@ -44,14 +45,16 @@ async function update(page, before, values) {
 /** @param {CollectionPage} page @param {Row | undefined} row none for a new one @param {() => void} onSaved */
 export function editRow(page, row, onSaved) {
   const { place, described } = page;
-  const { spec, sparse, multi, types } = described;
-  const nullable = [...spec.columns, ...spec.vectors, ...(sparse?.columns ?? []), ...(multi?.columns ?? [])].filter((column) => column.nullable);
+  const { spec, types } = described;
+  const required = row ? [] : ["id", ...requiredNames(described)];
   const names = Object.keys(types).filter((name) => !row || (name !== "id" && name !== shardKey(described) && Object.hasOwn(row, name)));
   /** @type {Edits} */
   const edits = new Map();
   const fields = names.map((name) => html`<${Editor} name=${name} type=${types[name]} stored=${row?.[name]} edits=${edits}
-    isNullable=${nullable.some((column) => column.name === name)} />`);
+    column=${allColumns(described).find((column) => column.name === name)} isRequired=${required.includes(name)} />`);
   const save = async () => {
+    const lacking = required.filter((name) => !edits.has(name));
+    if (lacking.length) throw new Error(`The row needs ${lacking.join(", ")}.`);
     const values = Object.fromEntries([...edits].map(([name, text]) => [name, valueOf(name, types[name], text)]));
     if (!row) {
       const { inserted, copies } = await send(place, "insert", { rows: [values] });
@@ -62,13 +65,13 @@ export function editRow(page, row, onSaved) {
     announce(edits.size ? "The row is saved." : "Nothing was changed.");
     onSaved();
   };
-  const note = row ? "Only the columns that you change are written." : "A column that you leave alone gets its default, or null.";
+  const note = row ? "Only the columns that you change are written." : "A column that is not required, and that you leave alone, gets its default, or null.";
   const made = spec.vectors.map(({ name, embed }) => embed && `A model makes ${name} of ${embed.from}, unless you give it. `);
   ask({ title: row ? `Edit row ${briefId(row.id)}` : "New row", body: html`<p class="muted">${note} ${made}</p>${fields}`, verb: "Save", run: save, hasEdits: () => edits.size > 0 });
 }
 
-/** @param {{ name: string, type: string, stored: unknown, isNullable: boolean, edits: Edits }} props */
-function Editor({ name, type, stored, isNullable, edits }) {
+/** @param {{ name: string, type: string, stored: unknown, column?: { nullable: boolean, dimension?: number }, isRequired: boolean, edits: Edits }} props */
+function Editor({ name, type, stored, column, isRequired, edits }) {
   const id = useId();
   const before = stored === null || stored === undefined ? stored : longTextOf(stored);
   const [{ text, isNull }, setState] = useState({ text: before ?? "", isNull: before === null });
@@ -83,12 +86,12 @@ function Editor({ name, type, stored, isNullable, edits }) {
   const lines = Math.min(8, Math.max(text.split("\n", 8).length, Math.ceil(text.length / 60)));
   return html`<div class="field">
     <div class="line">
-      <label class="grow" for=${id}>${name}</label><small>${type}</small>
+      <label class="grow" for=${id}>${name}</label>${isRequired && html`<span class="badge warn">required</span>`}<small>${type}</small>
       ${edits.has(name) && before !== undefined && html`<span class="badge accent">changed</span>`}
-      ${isNullable && html`<${Check} label="null" aria-label="${name} is null" checked=${isNull} onValue=${(/** @type {boolean} */ is) => set(text, is)} />`}
+      ${column?.nullable && html`<${Check} label="null" aria-label="${name} is null" checked=${isNull} onValue=${(/** @type {boolean} */ is) => set(text, is)} />`}
     </div>
     <${isLong ? "textarea" : "input"} id=${id} class=${type === "string" ? "" : "mono"} rows=${isLong ? lines : undefined} spellcheck=${false}
-      value=${isNull ? "" : text} placeholder=${isNull ? "null" : exampleOf(type)} onInput=${(/** @type {Typed} */ event) => set(event.currentTarget.value, false)} />
+      value=${isNull ? "" : text} placeholder=${isNull ? "null" : exampleOf(type, column?.dimension)} aria-required=${isRequired} onInput=${(/** @type {Typed} */ event) => set(event.currentTarget.value, false)} />
   </div>`;
 }
 
@@ -103,9 +106,14 @@ function withLineEnds(typed, stored) {
   return lines.map((line, at) => (at ? endOf(at - 1) + line : line)).join("");
 }
 
-/** @param {string} type */
-function exampleOf(type) {
-  const examples = { bool: "true", timestamp: "2027-01-05T10:30:00Z", vector: "[0.1, 0.9]", multi: "[[0.1, 0.9], [1, 0]]", sparse: '{"7": 0.5}', array: type.includes("string") ? '["a", "b"]' : "[]" };
+/** @param {string} type @param {number} [dimension] */
+function exampleOf(type, dimension) {
+  if (dimension) {
+    const [length, unit] = type.includes("binary") ? [dimension / 8, "byte"] : [dimension, "number"];
+    const vector = `[${(/f\d/.test(type) ? [0.1, 0.9, 0.4] : [1, 9, 4]).slice(0, length).join(", ")}${length > 3 ? ", …" : ""}]`;
+    return type.startsWith("multi") ? `lists of ${counted(length, unit)}, such as [${vector}, …]` : `${counted(length, unit)}, such as ${vector}`;
+  }
+  const examples = { bool: "true", timestamp: "2027-01-05T10:30:00Z", sparse: '{"7": 0.5}', array: type.includes("string") ? '["a", "b"]' : "[]" };
   const example = new Map(Object.entries(examples)).get(type.split("<")[0]);
   return example ? `such as ${example}` : "";
 }

@@ -8,7 +8,9 @@ import { may } from "../lib/session.js";
 import { html, useEffect, useState } from "../lib/view.js";
 import { Fold, shown } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
-import { brief, briefId, tellingColumns, Value } from "../parts/values.js";
+import { Narrow } from "../parts/filter.js";
+import { picture } from "../parts/pictures.js";
+import { brief, briefId, copyValue, tellingColumns, Value } from "../parts/values.js";
 import { editAnew } from "./row-editor.js";
 
 const SIMILAR_ROWS = 8;
@@ -32,7 +34,7 @@ export function RowPanel(props) {
   /** @param {Verbs["get"]} answer */
   const content = ({ rows: [row] }) => {
     if (!row) return html`<p class="muted">There is no row with this id.</p>`;
-    const columns = Object.entries(described.types).filter(([name]) => (name !== "id" || briefId(id) !== id) && Object.hasOwn(row, name));
+    const columns = Object.entries(described.types).filter(([name]) => Object.hasOwn(row, name));
     return html`<div class="line">
         ${may(caller, "write", place) && html`
           <button type="button" class="small" onClick=${() => editAnew(props, row, changed)}>Edit</button>
@@ -42,8 +44,11 @@ export function RowPanel(props) {
           <a class="button small" href=${link("playground", { c: query.c, id, key: query.key })}>Search by it</a>`}
       </div>
       <dl class="values">
-        ${columns.map(([name, type]) => html`<dt>${name} <small>${type}</small></dt>
-          <dd class=${isVector(type) ? "vector" : ""} tabindex=${isVector(type) ? 0 : undefined}><${Value} value=${row[name]} /></dd>`)}
+        ${columns.map(([name, type]) => html`<dt class="line"><span class="grow">${name} <small>${type}</small></span>
+            ${name !== "id" && html`<${Narrow} class="quiet" described=${described} query=${query} name=${name} value=${row[name]}>Only<//>`}
+            <button type="button" class="quiet" aria-label="Copy ${name}" onClick=${() => copyValue(row[name])}>Copy</button>
+          </dt>
+          <dd class=${isVector(type) ? "vector" : ""} tabindex=${isVector(type) ? 0 : undefined}>${picture(name, row[name])}<${Value} value=${row[name]} /></dd>`)}
       </dl>
       ${hasVectors(described) && html`<${Fold} summary=${html`<b>Similar rows</b>`} open show=${() => html`<${Similar} ...${props} />`} />`}`;
   };

@@ -1,13 +1,14 @@
-// What an empty server offers: the demo's words.
+// What an empty server offers: a file of the user's, or the demo's words.
 
 import { pathOf, request, send, SERVER } from "../lib/api.js";
 import { count } from "../lib/format.js";
 import { useAction } from "../lib/load.js";
 import { link } from "../lib/route.js";
-import { isOpen, may } from "../lib/session.js";
+import { isOpen, may, maySomewhere } from "../lib/session.js";
 import { html, useEffect, useRef, useState } from "../lib/view.js";
-import { Code, Empty, Problem } from "../parts/basics.js";
+import { Code, Empty, Fold, Problem } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
+import { DropZone, handTo } from "../parts/drop-zone.js";
 
 /** @typedef {{ declaration: object, rows: Row[] }} Sample */
 
@@ -16,18 +17,19 @@ const BATCH_ROWS = 500;
 
 /** @param {{ caller: Wire.WhoAmIResponse }} props */
 export function NoCollections({ caller }) {
-  if (!may(caller, "manage", WORDS)) {
+  if (!maySomewhere(caller, "manage")) {
     return html`<${Empty} title="No collections"><p>There is none that you may read. <a href="#/access">See your rights</a>.</p><//>`;
   }
   const declaration = '{"vectors": [{"name": "vector", "dimension": 384, "metric": "cosine"}]}';
   const key = isOpen(caller) ? "" : ' -H "authorization: Bearer $VICINAL_KEY"';
+  const command = `curl ${SERVER}/v1/collections/docs -X PUT${key} --json \\\n  '${declaration}'`;
   return html`<section class="card welcome">
     <h2>This server has no collections yet</h2>
-    <p class="muted">Try it with 10,000 English words. Each has a definition and a vector, so you can search by words, by meaning or by both.</p>
-    <button type="button" class="primary" onClick=${loadWords}>Load the demo's words</button>
-    <p class="muted">Or declare a collection of your own:</p>
-    <${Code} label="Command" text=${`curl ${SERVER}/v1/collections/docs -X PUT${key} --json \\\n  '${declaration}'`} />
-    <p class="muted">For many tenants, add a column such as <code>org</code> and <code>"shard_key": "org"</code>.</p>
+    <${DropZone} onFile=${handTo(link("new-collection"))} />
+    <p class="muted">You see its columns before anything is stored. Or <a href=${link("new-collection")}>declare the columns yourself</a>.</p>
+    ${may(caller, "manage", WORDS) && html`<p class="muted">No file at hand? Try 10,000 English words, each with a definition and a vector.</p>
+      <button type="button" onClick=${loadWords}>Load the demo's words</button>`}
+    <${Fold} summary="From a terminal" show=${() => html`<${Code} label="Command" text=${command} />`} />
   </section>`;
 }
 

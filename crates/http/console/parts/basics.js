@@ -23,12 +23,19 @@ export function Card({ title, aside, children }) {
   </section>`;
 }
 
+/** Errors that the same request would get again. */
+const LASTING = ["invalid_argument", "permission_denied", "not_found", "already_exists", "unimplemented", "out_of_range"];
+
 /** @param {{ error?: Error, retry?: () => void }} props */
 export function Problem({ error, retry }) {
   if (!error) return null;
+  // The console's own checks throw plain errors.
+  const mayPass = error instanceof ApiError ? !LASTING.includes(error.code) && error.status !== 413 : error.name !== "Error";
+  const message = error.message.replace(/; `vicinal whoami`[^;]*/, "");
   return html`<div class="notice bad" role="alert">
-    <p>${error instanceof ApiError && html`<b>${capital(error.code.replaceAll("_", " "))}: </b>`}${error.message}</p>
-    ${retry && html`<button type="button" onClick=${retry}>Try again</button>`}
+    <p>${error instanceof ApiError && html`<b>${capital(error.code.replaceAll("_", " "))}: </b>`}${message}</p>
+    ${message !== error.message && html`<a class="button" href="#/access">See your rights</a>`}
+    ${retry && mayPass && html`<button type="button" onClick=${retry}>Try again</button>`}
   </div>`;
 }
 

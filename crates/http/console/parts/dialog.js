@@ -1,7 +1,7 @@
 // Questions and messages above the page. They outlive it, so a new key stays in view when the session ends.
 
 import { useAction } from "../lib/load.js";
-import { html, render, useLayoutEffect, useRef } from "../lib/view.js";
+import { html, render, useLayoutEffect, useRef, useState } from "../lib/view.js";
 import { Problem } from "./basics.js";
 
 /**
@@ -11,9 +11,11 @@ import { Problem } from "./basics.js";
  * @property {string} [verb] the button that runs it; without one the dialog only informs
  * @property {boolean} [isDangerous]
  * @property {() => boolean} [hasEdits] Escape then asks first
- * @property {(form: Form) => unknown} [run] the dialog stays, with the error, if this fails
+ * @property {boolean} [canStop] it may be closed while it runs, which aborts the signal
+ * @property {(form: Form, work: Work) => unknown} [run] the dialog stays, with the error, if this fails
  */
 
+/** @typedef {{ signal: AbortSignal, say: (progress: string) => void }} Work */
 /** @typedef {{ text: (name: string) => string, all: (name: string) => string[] }} Form */
 
 /** @param {Question} question */
@@ -43,23 +45,29 @@ export function formOf(element) {
 }
 
 /** @param {{ question: Question, remove: () => void }} props */
-function Dialog({ question: { title, body, verb, isDangerous, hasEdits, run }, remove }) {
+function Dialog({ question: { title, body, verb, isDangerous, hasEdits, canStop, run }, remove }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const action = useAction();
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const [ending] = useState(() => new AbortController());
+  const [progress, say] = useState("");
+  const isHeld = action.isBusy && !canStop;
+  useLayoutEffect(() => {
+    dialog.current?.showModal();
+    return () => ending.abort();
+  }, []);
   /** @param {SubmitEvent & { currentTarget: HTMLFormElement }} event */
   const submit = (event) => {
     event.preventDefault();
     const form = formOf(event.currentTarget);
     action.run(async () => {
-      await run?.(form);
+      await run?.(form, { signal: ending.signal, say });
       dialog.current?.close();
     });
   };
   // While the request runs, closing would hide its error.
   const cancel = (/** @type {Event} */ event) => {
-    if (action.isBusy || hasEdits?.()) event.preventDefault();
-    if (action.isBusy || !hasEdits?.()) return;
+    if (isHeld || hasEdits?.()) event.preventDefault();
+    if (isHeld || !hasEdits?.()) return;
     ask({ title: "Drop your changes?", body: html`<p>They are not saved.</p>`, verb: "Drop changes", isDangerous: true, run: () => dialog.current?.close() });
   };
   return html`<dialog ref=${dialog} aria-label=${title} onClose=${remove} onCancel=${cancel}>
@@ -68,7 +76,8 @@ function Dialog({ question: { title, body, verb, isDangerous, hasEdits, run }, r
       ${body}
       <footer class="line">
         <${Problem} error=${action.error} />
-        <button type="button" disabled=${action.isBusy} onClick=${() => dialog.current?.close()}>${verb ? "Cancel" : "Close"}</button>
+        ${action.isBusy && html`<span class="grow muted" role="status">${progress}</span>`}
+        <button type="button" disabled=${isHeld} onClick=${() => dialog.current?.close()}>${verb ? "Cancel" : "Close"}</button>
         ${verb && html`<button class=${isDangerous ? "danger" : "primary"} aria-disabled=${action.isBusy}>${verb}</button>`}
       </footer>
     </form>

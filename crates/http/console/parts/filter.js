@@ -4,6 +4,7 @@ import { send } from "../lib/api.js";
 import { isVector, textIndexes } from "../lib/catalogue.js";
 import { counted } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
+import { change } from "../lib/route.js";
 import { html, useId, useLayoutEffect, useRef, useState } from "../lib/view.js";
 
 /** @typedef {{ text: string, about: string }} Offer */
@@ -24,6 +25,23 @@ export const quoteName = (name) => (/^[a-z_][\w.]*$/i.test(name) && !KEYWORDS.te
 export function quoteText(text) {
   const escaped = text.replace(/[\\']/g, "\\$&").replaceAll("\n", "\\n").replaceAll("\r", "\\r");
   return `'${escaped}'`;
+}
+
+/** Longer texts are no categories, and would not fit an address. */
+const CLICKED_LETTERS_MAX = 200;
+
+/** A button that narrows the browser's filter to the rows with a value, if a filter can say that.
+ * @param {{ described: Description, query: Query, name: string, value: unknown, children?: View }} props */
+export function Narrow({ described, query: { filter }, name, value, children, ...rest }) {
+  const [type, column] = [described.types[name], quoteName(name)];
+  if (isVector(type) || described.tiering?.far_columns.includes(name) || value === undefined) return null;
+  if ((type === "json" && value !== null) || String(value).length > CLICKED_LETTERS_MAX) return null;
+  const constant = (/** @type {unknown} */ item) => (/string|timestamp/.test(type) ? quoteText(String(item)) : String(item));
+  let term = value === null ? `${column} is null` : `${column} = ${constant(value)}`;
+  if (Array.isArray(value)) term = value.length ? `contains_all(${column}, [${value.map(constant).join(", ")}])` : `length(${column}) = 0`;
+  const before = filter && filter !== term ? `${/\bor\b|\|\|/i.test(filter) ? `(${filter})` : filter} and ` : "";
+  const label = `Only rows with this ${name}`;
+  return html`<button type="button" aria-label=${label} title=${label} onClick=${() => change({ filter: before + term })} ...${rest}>${children}</button>`;
 }
 
 /** @param {{ place: Place, described: Description, value: string, onValue: (value: string) => void, isMain?: boolean }} props */

@@ -22,7 +22,7 @@ export function findings({ findings, silent, nodeIds }, { open }) {
 }
 
 /** The doctor writes names and commands in backticks. @param {string} text */
-const prose = (text) => capital(text).split("`").map((part, at) => (at % 2 ? html`<code>${part}</code>` : part));
+export const prose = (text) => capital(text).split("`").map((part, at) => (at % 2 ? html`<code>${part}</code>` : part));
 
 /** @param {Wire.Finding} finding */
 function advice({ cause, advice, command, gain }) {

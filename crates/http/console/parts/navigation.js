@@ -1,25 +1,22 @@
 // The list of pages, the keys that lead to them, the theme and signing out.
 
+import { keep, kept } from "../lib/kept.js";
 import { link } from "../lib/route.js";
 import { isOpen, signOut } from "../lib/session.js";
 import { html, useEffect, useRef, useState } from "../lib/view.js";
 import { Act, Switch, table } from "./basics.js";
 import { ask } from "./dialog.js";
 
-/** @typedef {{ title: string, key: string, view: unknown, icon: string, group?: string, isForAdmins?: boolean }} Entry */
+/** A page. One without an icon is not in the list. `help` is its place in the manual.
+ * @typedef {{ title: string, view: unknown, key?: string, icon?: string, group?: string, help?: Query, isForAdmins?: boolean, isForManagers?: boolean }} Entry */
 
-/** The theme is all that the console keeps in the browser. */
-const THEME = "vicinal-theme";
+/** A page's name in the address. @param {Entry} entry */
+export const pageOf = ({ title }) => title.toLowerCase().replaceAll(" ", "-");
 
 /** @param {string} [chosen] a theme to keep */
 function applyTheme(chosen) {
-  let theme = chosen ?? "Auto";
-  try {
-    if (chosen) localStorage.setItem(THEME, chosen);
-    theme = localStorage.getItem(THEME) ?? theme;
-  } catch {
-    // A browser may forbid storage. The choice then holds until the next reload.
-  }
+  if (chosen) keep("theme", chosen);
+  const theme = kept("theme") || "Auto";
   document.documentElement.dataset.theme = theme;
   return theme;
 }
@@ -32,8 +29,7 @@ export function Navigation({ caller, entries, current, collection, skip }) {
   const [isUnfolded, setUnfolded] = useState(false);
   const last = useRef(collection);
   if (collection || current?.group === "Collection") last.current = collection;
-  const linkTo = (/** @type {Entry} */ { title, group }) =>
-    link(title.toLowerCase(), { c: group === "Collection" ? last.current : undefined });
+  const linkTo = (/** @type {Entry} */ entry) => link(pageOf(entry), { c: entry.group === "Collection" ? last.current : undefined });
   useKeys(entries, linkTo);
   return html`<header class="side ${isUnfolded ? "unfolded" : ""}">
     <button type="button" class="skip" onClick=${skip}>Skip to the page</button>
@@ -51,6 +47,7 @@ export function Navigation({ caller, entries, current, collection, skip }) {
         onValue=${(/** @type {string} */ chosen) => setTheme(applyTheme(chosen))} />
       <p class="muted">${isOpen(caller) ? "Open server, no sign-in" : caller.caller}</p>
       <div class="line">
+        <a class="button small" href=${link("manual", current?.help)} target="_blank">Manual</a>
         <button type="button" class="small" onClick=${() => showKeys(entries)}>Shortcuts</button>
         ${!isOpen(caller) && html`<${Act} class="small" action=${signOut}>Sign out<//>`}
       </div>

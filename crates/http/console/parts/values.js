@@ -4,6 +4,17 @@ import { shardKey } from "../lib/catalogue.js";
 import { count } from "../lib/format.js";
 import { indent, JsonText, stringify } from "../lib/json.js";
 import { html, useState } from "../lib/view.js";
+import { announce } from "./dialog.js";
+import { PICTURE_NAME, urlOf } from "./pictures.js";
+
+/** What the name of a column says of its values. */
+export const TITLE_NAME = /^((product|item|display|full|page)[-_.]?)?(title|name|headline|subject|titel|titre|titulo|nom|nombre|bezeichnung)$|^product$/i;
+const PROSE_NAME = /descri|summary|abstract|beschreibung|^(text|body|content)$/i;
+export const PRICE_NAME = /price|preis|prix|precio|cost$/i;
+const CODE_NAME = /(^|[-_.])(ur[li]|link|href|sku|id|uuid|ean|asin|hash|code)s?$/i;
+
+/** The columns that a hit shows unasked. */
+const HIT_COLUMNS = 6;
 
 /** Letters that a table's cell gets. The row's panel has the rest. */
 const CELL_LETTERS = 200;
@@ -30,6 +41,33 @@ export function brief(value) {
   return text.length > CELL_LETTERS ? `${text.slice(0, CELL_LETTERS)}…` : text;
 }
 
+/** A web address as a link, and any other value in brief. @param {unknown} value @param {number} [letters] of an address */
+export function linked(value, letters = 40) {
+  const url = urlOf(value);
+  if (!url) return brief(value);
+  const text = letters === Infinity ? String(value) : url.host + url.pathname + url.search;
+  return html`<a href=${url.href} target="_blank" rel="noreferrer">${text.length > letters ? `${text.slice(0, letters)}…` : text}</a>`;
+}
+
+/** @param {unknown} value */
+export async function copyValue(value) {
+  /** @param {ClipboardEvent} event */
+  const fill = (event) => {
+    event.clipboardData?.setData("text/plain", textOf(value));
+    event.preventDefault();
+  };
+  try {
+    await navigator.clipboard.writeText(textOf(value));
+  } catch {
+    // Pages that come over plain HTTP have only the older way.
+    document.addEventListener("copy", fill);
+    const isCopied = document.execCommand("copy");
+    document.removeEventListener("copy", fill);
+    if (!isCopied) return announce("The browser forbids copying. Select the value, and press Ctrl+C.");
+  }
+  announce("The value is copied.");
+}
+
 /** An id that fits a line. @param {string} id */
 export const briefId = (id) => (id.length > ID_LETTERS ? `${id.slice(0, ID_LETTERS - 12)}…${id.slice(-11)}` : id);
 
@@ -38,6 +76,7 @@ export function Value({ value }) {
   const [isWhole, setWhole] = useState(false);
   if (value === null || value === undefined) return brief(value);
   const text = longTextOf(value);
+  if (text.length <= FIRST_LETTERS && urlOf(value)) return linked(value, Infinity);
   const isCut = !isWhole && text.length > FIRST_LETTERS;
   return html`<span class="value ${typeof value === "object" ? "mono" : ""}">${isCut ? `${text.slice(0, FIRST_LETTERS)}… ` : text}</span>
     ${isCut && html`<button type="button" class="small" onClick=${() => setWhole(true)}>Show all ${count(text.length)} characters</button>`}`;
@@ -60,13 +99,25 @@ export function marked(text, ranges) {
   });
 }
 
-/** The columns that say best what a row is: those of text indexes and models, then strings, then the rest.
- * The shard key says only whose it is.
+/** The columns that say best what a row is: titles, descriptions, other searched texts, strings, and the rest.
+ * Links and codes come last. The shard key says only whose it is.
  * @param {Description} described */
 export function tellingColumns(described) {
   const indexed = (described.texts?.indexes ?? []).flatMap((index) => index.columns.map(({ name }) => name));
   indexed.push(...described.spec.vectors.map(({ embed }) => embed?.from ?? ""));
   const names = described.spec.columns.map(({ name }) => name).filter((name) => name !== shardKey(described));
-  const strings = names.filter((name) => described.types[name] === "string");
-  return [...new Set([...names.filter((name) => indexed.includes(name)), ...strings, ...names])];
+  /** @param {string} name */
+  const rank = (name) => {
+    const [isString, isIndexed] = [described.types[name] === "string", indexed.includes(name)];
+    if (CODE_NAME.test(name) || PICTURE_NAME.test(name)) return 5;
+    return [isString && TITLE_NAME.test(name), isString && PROSE_NAME.test(name), isIndexed, isString, true].indexOf(true);
+  };
+  return names.sort((a, b) => rank(a) - rank(b));
+}
+
+/** The most telling columns, with a price and a picture if there are any. @param {Description} described */
+export function hitColumns(described) {
+  const names = tellingColumns(described);
+  const picture = names.find((name) => PICTURE_NAME.test(name) && described.types[name].includes("string"));
+  return [...new Set([names.find((name) => PRICE_NAME.test(name)) ?? [], picture ?? [], names].flat())].slice(0, HIT_COLUMNS);
 }
