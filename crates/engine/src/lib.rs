@@ -142,6 +142,7 @@ pub use vicinal_shard::{
     Copies, DeviceFigures, DeviceOptions, FileRole, JobKind, Jobs, Missing, RecallDrift, Selection,
     Space, Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };
+pub use vicinal_storage::taken_bytes;
 pub use vicinal_text::{Analyser, Language, Lexicon, Reading};
 pub use vicinal_tier::{
     CodecFigures, FarWork, LevelCounters, LevelFigures, StoredPack, TierFigures, TierOptions,

@@ -6,7 +6,7 @@ use vicinal_config::Config;
 use vicinal_engine::advice::{Finding, NodeSigns, examine};
 use vicinal_engine::evidence_of;
 use vicinal_service::settings_signs;
-use vicinal_storage::{Disk, FileDisk};
+use vicinal_storage::{Disk, FileDisk, taken_bytes};
 use vicinal_transport::KeyFiles;
 use vicinal_types::SystemClock;
 
@@ -21,5 +21,6 @@ pub fn examine_stopped(config: &Config) -> Result<Vec<Finding>, StartError> {
     let NodeSigns { disk_free_bytes, levels, .. } = evidence.node;
     let files = KeyFiles::read(config, Arc::new(SystemClock))?;
     evidence.node = NodeSigns { disk_free_bytes, levels, ..settings_signs(config, &files) };
+    evidence.node.directory_bytes = taken_bytes(directory, None).ok();
     Ok(examine(&evidence))
 }

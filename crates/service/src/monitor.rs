@@ -20,7 +20,9 @@ use exports::Exports;
 use history::History;
 use parking_lot::Mutex;
 use slow::SlowLog;
+use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Instant;
 use vicinal_api::v1;
 use vicinal_config::Config;
 use vicinal_gate::{Records, Stretches, Windows, micros};
@@ -39,6 +41,8 @@ pub(crate) struct Monitor {
     history: Mutex<History>,
     slow: Mutex<SlowLog>,
     pools: Mutex<PoolTimes>,
+    /// The bytes of the data directory, back to the last measure that is ten minutes old.
+    sizes: Mutex<VecDeque<(Instant, u64)>>,
     exports: Exports,
 }
 
@@ -64,6 +68,7 @@ impl Monitor {
             history: Mutex::default(),
             slow: Mutex::default(),
             pools: Mutex::default(),
+            sizes: Mutex::default(),
             exports: Exports::new(collector),
         }
     }

@@ -84,6 +84,10 @@ pub struct NodeSigns {
     pub store_requests: usize,
     /// Its data directory.
     pub directory: String,
+    /// What the files in it take.
+    pub directory_bytes: Option<u64>,
+    /// The least that they have taken in the last ten minutes; 0 if that is not known.
+    pub directory_bytes_min: u64,
     /// Free on that disk.
     pub disk_free_bytes: Option<u64>,
     /// What writes leave free.

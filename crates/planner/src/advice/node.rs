@@ -80,7 +80,8 @@ fn disk(evidence: &Evidence) -> Option<Finding> {
     let halves = evidence.last(600).map(|all| (most(&all[..300]), most(&all[300..])));
     let per_second = halves.map_or(0, |(first, second)| first.saturating_sub(second) / 300);
     let left_s = free.saturating_sub(node.disk_reserve_bytes).checked_div(per_second);
-    let sign = if free < 2 * node.disk_reserve_bytes {
+    let is_short = free < 2 * node.disk_reserve_bytes;
+    let sign = if is_short {
         format!(
             "The disk has {} free. Writes are refused below {}.",
             size(free),
@@ -90,17 +91,35 @@ fn disk(evidence: &Evidence) -> Option<Finding> {
         let hours = left_s.filter(|left| *left < DAY_S)? as f64 / 3_600.0;
         format!("At the pace of the last ten minutes, the disk is full in {hours:.1} hours.")
     };
-    let cause = format!("The disk of {} loses {} a minute.", node.directory, size(per_second * 60));
-    let cause = if per_second > 0 {
-        cause
-    } else {
-        format!("The disk of {} is nearly full.", node.directory)
+    let mut cause = match per_second {
+        0 => format!("The disk of {} is nearly full.", node.directory),
+        _ => format!("The disk of {} loses {} a minute.", node.directory, size(per_second * 60)),
     };
-    let advice = "Enlarge the disk, drop what is not needed, or make a large collection far.";
-    Some(Finding {
-        figures: vec![("free_bytes", free as f64), ("lost_bytes_per_s", per_second as f64)],
-        ..plain("disk_full", Priority::Now, [&sign, &cause, advice, "vicinal stats"])
-    })
+    let mut figures = vec![("free_bytes", free as f64), ("lost_bytes_per_s", per_second as f64)];
+    let mut is_own = true;
+    if let Some(bytes) = node.directory_bytes {
+        let own = per_second.min(bytes.saturating_sub(node.directory_bytes_min) / 300);
+        if per_second > 0 {
+            cause += &format!(" At most {} of that is the database's own.", size(own * 60));
+        }
+        cause += &format!(" The data directory takes {}.", size(bytes));
+        figures.extend([("own_bytes", bytes as f64), ("own_bytes_per_s", own as f64)]);
+        is_own = match is_short {
+            true => free + bytes >= 2 * node.disk_reserve_bytes,
+            false => 2 * own >= per_second || own * DAY_S > free - node.disk_reserve_bytes,
+        };
+    }
+    let (advice, command) = if is_own {
+        let advice = "Enlarge the disk, drop what is not needed, or make a large collection far.";
+        (advice, "vicinal stats".to_owned())
+    } else {
+        let advice = "Other files fill the disk, or it is too small. Make room, or give the data a disk of its own.";
+        (advice, format!("df -h {}", shell_word(&node.directory)))
+    };
+    // What others write often ends by itself, as a build or a download does.
+    let is_urgent = is_own || is_short || left_s.is_some_and(|left| left < 3_600);
+    let priority = if is_urgent { Priority::Now } else { Priority::Later };
+    Some(Finding { figures, ..plain("disk_full", priority, [&sign, &cause, advice, &command]) })
 }
 
 /// The setting that bounds a component of memory.

@@ -175,6 +175,28 @@ fn each_rule_of_a_node_speaks_from_its_threshold_on() {
 }
 
 #[test]
+fn a_disk_that_others_fill_is_not_blamed_on_the_database() {
+    let check = |[free, lost, before, now]: [u64; 4], priority: Priority, advice: &str| {
+        let mut evidence = healthy();
+        last(&mut evidence, 300, |it| it.disk_free_bytes -= lost * GIB);
+        evidence.node.disk_free_bytes = Some(free * GIB);
+        evidence.node.directory_bytes = Some(now * GIB + 1_000);
+        evidence.node.directory_bytes_min = before * GIB;
+        let found = examine(&evidence).remove(0);
+        assert!(found.priority == priority && found.advice.starts_with(advice), "{found:?}");
+        assert_eq!(found.cause.contains("is the database's own"), lost > 0, "{found:?}");
+    };
+    check([99, 1, 0, 0], Priority::Later, "Other files");
+    check([99, 1, 50, 50], Priority::Later, "Other files");
+    check([99, 1, 50, 51], Priority::Now, "Enlarge");
+    // Its own part alone would fill the disk within a day.
+    check([95, 5, 50, 51], Priority::Now, "Enlarge");
+    check([80, 20, 0, 0], Priority::Now, "Other files");
+    check([1, 0, 0, 0], Priority::Now, "Other files");
+    check([1, 0, 50, 50], Priority::Now, "Enlarge");
+}
+
+#[test]
 fn each_rule_of_a_cluster_speaks_in_its_case() {
     let member = |node| MemberSigns {
         node: NodeId(node),

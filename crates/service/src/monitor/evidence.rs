@@ -1,14 +1,21 @@
 //! Gathers what the doctor's rules read.
 
 use super::Monitor;
+use std::time::Duration;
 use vicinal_config::Config;
 use vicinal_engine::advice::{
     ClusterSigns, Evidence, MemberSigns, NodeSigns, ShardSigns, TierSigns,
 };
-use vicinal_engine::{Engine, NodeState, Standing, memory_limit};
+use vicinal_engine::{Engine, NodeState, Standing, memory_limit, taken_bytes};
 use vicinal_gate::micros;
 use vicinal_observe::process;
 use vicinal_transport::KeyFiles;
+
+/// The data directory is measured at most this often, since that visits every file.
+const MEASURES_APART: Duration = Duration::from_secs(50);
+
+/// The time in which its growth is held against that of the disk.
+const GROWTH_SPAN: Duration = Duration::from_secs(600);
 
 impl Monitor {
     /// What this node has seen, with the requests of the last seconds. This blocks.
@@ -33,7 +40,10 @@ impl Monitor {
             barrier: tiers.barrier,
             upload_failure: tiers.upload_failure,
         });
+        let (directory_bytes, least) = self.directory_bytes().unzip();
         let node = NodeSigns {
+            directory_bytes,
+            directory_bytes_min: least.unwrap_or(0),
             search_threads: activity.search_threads,
             disk_free_bytes: activity.disk_free_bytes,
             uncounted_bytes: memory
@@ -58,6 +68,22 @@ impl Monitor {
         };
         let collections = engine.collection_signs();
         Evidence { moments, span_s, workload, node, collections, tiers: tiers.unwrap_or_default() }
+    }
+
+    /// What the data directory takes, and the least of the last ten minutes, which is 0 if the
+    /// measures do not reach back so far.
+    fn directory_bytes(&self) -> Option<(u64, u64)> {
+        let (mut sizes, now) = (self.sizes.lock().clone(), self.local.clock.now());
+        if sizes.back().is_none_or(|(at, _)| now >= *at + MEASURES_APART) {
+            let bytes = taken_bytes(&self.config.storage.directory, None)
+                .inspect_err(|error| tracing::debug!(%error, "the doctor cannot measure the data"));
+            sizes.push_back((now, bytes.ok()?));
+        }
+        let old_count = sizes.iter().filter(|(at, _)| now >= *at + GROWTH_SPAN).count();
+        sizes.drain(..old_count.saturating_sub(1));
+        self.sizes.lock().clone_from(&sizes);
+        let least = sizes.iter().map(|(_, bytes)| *bytes).min().filter(|_| old_count > 0);
+        Some((sizes.back()?.1, least.unwrap_or(0)))
     }
 }
 
