@@ -47,7 +47,7 @@ say "importing"
 "$vicinal" import -c "$name" --metric l2 --element f32 --wait-indexed --json \
     "$base" >"$scratch/import"
 for key in rows seconds rows_per_s indexed_s; do row "import: $key" "$(field "$key" <"$scratch/import")"; done
-"$vicinal" describe -c "$name" >"$scratch/describe"
+"$vicinal" describe -c "$name" --details >"$scratch/describe"
 memory loaded
 
 for effort in $efforts; do
@@ -73,4 +73,4 @@ block() { printf '\n%s:\n\n~~~\n%s\n~~~\n' "$1" "$(cat "$2")"; }
 for moment in idle loaded searched restarted; do
     block "vicinal stats, $moment" "$scratch/stats.$moment"
 done
-block "vicinal describe" "$scratch/describe"
+block "vicinal describe --details" "$scratch/describe"

@@ -9,7 +9,7 @@ use vicinal_terminal::flags::seconds;
 use vicinal_terminal::output;
 
 /// The letters of a line of text.
-const WIDTH: usize = 88;
+const WIDTH: usize = 80;
 
 /// The arguments of `vicinal doctor` for a server that runs.
 #[derive(Debug, clap::Args)]

@@ -89,7 +89,7 @@ fn follow(bar: &ProgressBar) -> impl FnMut(&SnapshotProgress) {
 }
 
 /// A collection's name, with its database unless that is the default one.
-fn shown(database: &str, collection: &str) -> String {
+pub(crate) fn shown(database: &str, collection: &str) -> String {
     if database == "default" { collection.to_owned() } else { format!("{database}/{collection}") }
 }
 

@@ -1,11 +1,12 @@
 //! `vicinal top`.
 
 mod json;
+mod keyboard;
+mod live;
 mod tables;
 
 use crate::watching::Flags;
-use std::io::Write as _;
-use std::time::Duration;
+use tables::View;
 use vicinal_client::proto::WindowsRequest;
 use vicinal_filter::parse_timestamp;
 use vicinal_terminal::connection::block_on;
@@ -16,16 +17,13 @@ use vicinal_terminal::output;
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
 Examples:
-  vicinal top                                     the last ten seconds, live
+  vicinal top                                     the last ten seconds, live; q ends it
   vicinal top --once --node 2
   vicinal top --span 2h --step 5min               what happened, a line for each step
   vicinal top --span 10min --until 2026-12-28T09:30:00Z
   vicinal top --json
 
 It needs admin on *. A node keeps ten minutes by the second and a day by the minute.";
-
-/// The time between two looks.
-const PAUSE: Duration = Duration::from_secs(1);
 
 /// The arguments of `vicinal top`.
 #[derive(Debug, clap::Args)]
@@ -48,42 +46,31 @@ pub struct Args {
     /// Print once. So do --step, --until, --json and a pipe.
     #[arg(long)]
     once: bool,
+
+    /// Also show more percentiles, batches, the traffic of disk and network, and top's own calls.
+    #[arg(long)]
+    details: bool,
 }
 
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
-    let Args { flags, span, step, until, once } = args;
+    let Args { flags, span, step, until, once, details } = args;
+    let view = View { has_details: *details, calls_max: usize::MAX };
     let mut request = WindowsRequest::default();
     (request.span_s, request.step_s) = (*span, step.unwrap_or(0));
     (request.end_unix_s, request.node_id) = (until.unwrap_or(0), flags.node.unwrap_or(0));
     let is_live = output::is_terminal() && !once && step.is_none() && until.is_none();
     block_on(async {
         let client = flags.connection.connect().await?;
-        let mut answer = client.windows(request).await;
+        let answer = client.windows(request).await?;
         if flags.json {
-            return output::json(&json::answer(&answer?));
-        }
-        if !is_live || answer.is_err() {
-            return tables::print(&answer?);
-        }
-        loop {
-            clear_screen()?;
-            match answer {
-                Ok(answer) => tables::print(&answer)?,
-                // A server that restarts is what people want to watch.
-                Err(error) => output::note(error),
-            }
-            tokio::time::sleep(PAUSE).await;
-            answer = client.windows(request).await;
+            output::json(&json::answer(&answer))
+        } else if is_live {
+            live::watch(&client, request, view).await
+        } else {
+            tables::print(answer, view)
         }
     })
-}
-
-fn clear_screen() -> Result<(), Failure> {
-    std::io::stdout()
-        .write_all(b"\x1b[H\x1b[2J")
-        .and_then(|()| std::io::stdout().flush())
-        .map_err(|_| Failure::OutputClosed)
 }
 
 fn unix_seconds(text: &str) -> Result<u64, String> {

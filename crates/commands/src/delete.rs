@@ -66,7 +66,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             return output::json(&json!({ "deleted": rows, "session": session, "copies": copies }));
         }
         output::note(written_text("deleted", rows, answer.copies));
-        crate::undo::offer(&args.target, &answer.positions, rows, answer.copies);
+        crate::undo::offer(&args.target, &collection, &answer.positions, rows, answer.copies).await;
         Ok(())
     })
 }

@@ -2,6 +2,7 @@
 
 mod choices;
 mod shards;
+mod summary;
 mod values;
 mod vectors;
 mod words;
@@ -16,8 +17,7 @@ use shards::Reach;
 use values::spread_json;
 use vicinal_client::proto::{
     CalibrationPoint, CollectionSpec, Consistency, DescribeCollectionResponse, IdType, ReadOptions,
-    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, SparseColumn, Tier, Tiering,
-    VectorColumn,
+    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, Tier, Tiering, VectorColumn,
 };
 use vicinal_client::{
     ColumnIndex, ScalarType, column_index, default_value, default_vector, embedding, scalar_type,
@@ -33,6 +33,7 @@ use vicinal_terminal::scaling;
 pub const EXAMPLES: &str = "\
 Examples:
   vicinal describe -c words
+  vicinal describe -c words --details
   vicinal describe -c words --json
   vicinal describe -c words --json --local      the replicas of one node, with their digests";
 
@@ -41,6 +42,10 @@ Examples:
 pub struct Args {
     #[command(flatten)]
     target: Target,
+
+    /// Also show shards, segments, values, the choice of each index, and recall by effort.
+    #[arg(long)]
+    details: bool,
 
     /// In a cluster, describe only the replicas on the node at --address.
     #[arg(long)]
@@ -71,7 +76,12 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         if args.json {
             return print_json(&described, &missing_rows);
         }
-        print_tables(&described, if args.local { Reach::Node } else { Reach::Cluster })?;
+        let reach = if args.local { Reach::Node } else { Reach::Cluster };
+        if args.details {
+            print_details(&described, reach)
+        } else {
+            print_summary(&described, reach)
+        }?;
         print_missing(&missing_rows, output::Form::Text)
     })
 }
@@ -225,34 +235,28 @@ fn segment_json(segment: &SegmentDescription) -> Value {
     })
 }
 
-fn print_tables(described: &DescribeCollectionResponse, reach: Reach) -> Result<(), Failure> {
+fn print_summary(described: &DescribeCollectionResponse, reach: Reach) -> Result<(), Failure> {
+    summary::print(described)?;
+    print_settings(described, reach)?;
+    print_columns(described, |column, declared| summary::index(described, column, declared))?;
+    if output::is_terminal() {
+        output::note("\n--details adds shards, segments, values and the choice of indexes");
+    }
+    Ok(())
+}
+
+fn print_details(described: &DescribeCollectionResponse, reach: Reach) -> Result<(), Failure> {
     let spec = described.spec.clone().unwrap_or_default();
     let indexed = if described.fully_indexed { "fully indexed" } else { "being indexed" };
-    output::line(format_args!(
+    output::sentence(format_args!(
         "collection {}  (number {}, {} rows, {indexed}, {} of log)",
         spec.name,
         described.collection_id,
         output::count(described.rows),
         output::bytes(described.log_bytes),
     ))?;
-    if !described.aliases.is_empty() {
-        output::line(format_args!("aliases    {}", described.aliases.join(" ")))?;
-    }
-    if let Some(ttl) = &spec.ttl {
-        output::line(format_args!("ttl        rows expire at their {}", ttl.column))?;
-    }
-    for (name, count) in [("replicas", spec.replicas), ("readers", spec.readers)] {
-        if count > 0 {
-            output::line(format_args!("{name:<10} {count} of each shard"))?;
-        }
-    }
-    shards::scaling_lines(described, reach).try_for_each(output::line)?;
-    let tiering = described.tiering.clone().unwrap_or_default();
-    tier_line(&tiering, far_bytes(&described.segments)).map_or(Ok(()), output::line)?;
-    output::line("")?;
-    print_columns((&spec, described), words::sparse(described), &tiering.far_columns)?;
-    words::print_texts(described)?;
-    vectors::print_models(described)?;
+    print_settings(described, reach)?;
+    print_columns(described, |_, declared| declared)?;
     shards::print(&described.shards)?;
     if described.segments.is_empty() {
         return Ok(());
@@ -264,13 +268,34 @@ fn print_tables(described: &DescribeCollectionResponse, reach: Reach) -> Result<
     print_calibration(&described.segments)
 }
 
+fn print_settings(described: &DescribeCollectionResponse, reach: Reach) -> Result<(), Failure> {
+    let spec = described.spec.clone().unwrap_or_default();
+    if !described.aliases.is_empty() {
+        output::labelled("aliases    ", described.aliases.join(" "))?;
+    }
+    if let Some(ttl) = &spec.ttl {
+        output::line(format_args!("ttl        rows expire at their {}", ttl.column))?;
+    }
+    for (name, count) in [("replicas", spec.replicas), ("readers", spec.readers)] {
+        if count > 0 {
+            output::line(format_args!("{name:<10} {count} of each shard"))?;
+        }
+    }
+    shards::scaling_lines(described, reach).try_for_each(output::sentence)?;
+    let tiering = described.tiering.clone().unwrap_or_default();
+    tier_line(&tiering, far_bytes(&described.segments)).map_or(Ok(()), output::line)?;
+    output::line("")
+}
+
+/// Prints columns, text indexes and models. `index` words a column's index from the declared one.
 fn print_columns(
-    (spec, described): (&CollectionSpec, &DescribeCollectionResponse),
-    sparse: &[SparseColumn],
-    far_columns: &[String],
+    described: &DescribeCollectionResponse,
+    index: impl Fn(&str, String) -> String,
 ) -> Result<(), Failure> {
+    let spec = &described.spec.clone().unwrap_or_default();
+    let far_columns = described.tiering.clone().unwrap_or_default().far_columns;
     let columns = [("column", Align::Left), ("type", Align::Left), ("index", Align::Left)];
-    let mut grid = Grid::new(&columns);
+    let mut grid = Grid::new(&columns).whole(&[]);
     let id = if spec.id_type() == IdType::String { "string" } else { "int64" };
     grid.row(["id".to_owned(), id.to_owned(), String::new()]);
     for column in &spec.vectors {
@@ -280,9 +305,9 @@ fn print_columns(
         let default = if is_default { ", default" } else { "" };
         let kind =
             format!("{element} × {}, {}{nullable}{default}", column.dimension, metric(column));
-        grid.row([column.name.clone(), kind, declared(column, described)]);
+        grid.row([column.name.clone(), kind, index(&column.name, declared(column, described))]);
     }
-    for column in sparse {
+    for column in words::sparse(described) {
         let nullable = if column.nullable { ", nullable" } else { "" };
         let kind = format!("sparse {}, ip{nullable}", words::element(column));
         grid.row([column.name.clone(), kind, "inverted".to_owned()]);
@@ -295,9 +320,15 @@ fn print_columns(
         let default = default.map_or_else(String::new, |value| format!(", default {value}"));
         let far = if far_columns.contains(&column.name) { ", far" } else { "" };
         let kind = format!("{kind}{nullable}{far}{default}");
-        grid.row([column.name.clone(), kind, declared_index(column).to_owned()]);
+        grid.row([
+            column.name.clone(),
+            kind,
+            index(&column.name, declared_index(column).to_owned()),
+        ]);
     }
-    grid.print()
+    grid.print()?;
+    words::print_texts(described)?;
+    vectors::print_models(described)
 }
 
 fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
@@ -316,7 +347,7 @@ fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
     if let Some(at) = far_at {
         columns.insert(at, ("far bytes", Align::Right));
     }
-    let mut grid = Grid::new(&columns);
+    let mut grid = Grid::new(&columns).whole(&["column"]);
     for segment in segments {
         let none = SegmentIndex::default();
         let indexes = if segment.indexes.is_empty() { &[none][..] } else { &segment.indexes };
@@ -365,7 +396,7 @@ fn print_calibration(segments: &[SegmentDescription]) -> Result<(), Failure> {
         ("of", Align::Left),
         ("recall@10 by effort", Align::Left),
     ];
-    let mut grid = Grid::new(&columns);
+    let mut grid = Grid::new(&columns).whole(&["column"]);
     for (segment, index) in calibrated {
         let mut row = |of: String, points: &[CalibrationPoint]| {
             let points =

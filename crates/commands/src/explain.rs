@@ -1,6 +1,7 @@
 //! `vicinal explain`.
 
 mod stages;
+mod summary;
 
 use super::search::SearchArgs;
 use crate::reading::print_missing;
@@ -9,7 +10,7 @@ use serde_json::{Value, json};
 use vicinal_client::Explain;
 use vicinal_client::proto::{
     ExpectedRecall, ExplainResponse, ModelWork, NodePlan, Placement, PlanCandidate, PlanCost,
-    PlanWay, SearchAnalysis, SegmentAnalysis, SegmentPlan, SegmentState,
+    PlanRun, PlanWay, SearchAnalysis, SegmentAnalysis, SegmentPlan, SegmentState,
 };
 use vicinal_terminal::connection::{block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
@@ -19,6 +20,7 @@ use vicinal_terminal::output::{self, Align, Grid};
 pub const EXAMPLES: &str = "\
 Examples:
   vicinal explain -c words --id 42
+  vicinal explain -c words --id 42 --details
   vicinal explain -c words --id 42 -k 100 --min-recall 0.99 --analyze
   vicinal explain -c words --id 42 --filter 'relations >= 5' --analyze --json
   vicinal explain -c words --id 42 --filter 'relations >= 5' --compare 9
@@ -27,12 +29,13 @@ Examples:
   vicinal explain -c words --text 'heavy rain' --why 6476
   vicinal explain -c words --id 42 --formula 'score + 0.01 * relations' --why 6476
 
-For each segment, the table lists every way to search it, with its predicted cost. `>` marks
-the cheapest, which is taken. The filter is evaluated even without --analyze, because the
-costs depend on how many rows pass.";
+With --details, a table for each segment lists every way to search it. `>` marks
+the cheapest, which is taken. The filter is evaluated even without --analyze,
+because the costs depend on how many rows pass.";
 
 /// The arguments of `vicinal explain`.
 #[derive(Debug, clap::Args)]
+#[command(override_usage = "vicinal explain -c <NAME> [OPTIONS] <WORDS|--about|--id|--vector|…>")]
 pub struct Args {
     #[command(flatten)]
     search: SearchArgs,
@@ -40,6 +43,10 @@ pub struct Args {
     /// Also run the search, and report the time of each phase.
     #[arg(long)]
     analyze: bool,
+
+    /// Show every way to search each segment, with its costs. --compare does so too.
+    #[arg(long)]
+    details: bool,
 
     /// Also run every candidate plan of every segment this many times, interleaved.
     #[arg(long, value_name = "ROUNDS")]
@@ -76,35 +83,50 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             }
             None => search.explain(explain).await?,
         };
-        if args.json { output::json(&json_of(&said)) } else { print(&said) }
+        if args.json {
+            output::json(&json_of(&said))
+        } else if args.details || args.compare.is_some() {
+            print(&said)
+        } else {
+            summary::print(&said)
+        }
     })
 }
 
 fn print(said: &ExplainResponse) -> Result<(), Failure> {
-    said.models.iter().map(model_line).try_for_each(output::line)?;
+    said.models.iter().map(model_line).try_for_each(output::sentence)?;
     if !said.stages.is_empty() {
         return stages::print(said);
     }
-    output::line(headline(said))?;
+    output::sentence(headline(said))?;
     if let Some(far) = &said.far {
         let (trips, bytes) = (far_work::trips(far.trips, far.requests), output::bytes(far.bytes));
-        output::line(format_args!("with empty caches: {trips}, {bytes} from the store"))?;
+        output::sentence(format_args!("with empty caches: {trips}, {bytes} from the store"))?;
     }
     if let Some(analysis) = &said.analysis {
-        output::line(phases(analysis))?;
-        analysis.far.iter().map(far_work::told).try_for_each(output::line)?;
+        output::sentence(format_args!(
+            "took {}: {}; {} rows found by {} distances",
+            micros(analysis.total_us),
+            phases(analysis),
+            output::count(analysis.hits),
+            output::count(analysis.distances),
+        ))?;
+        analysis.far.iter().map(far_work::told).try_for_each(output::sentence)?;
     }
     if let Some(recall) = &said.recall {
-        output::line(recall::told(recall))?;
+        output::sentence(recall::told(recall))?;
     }
-    said.nodes.iter().map(node_line).try_for_each(output::line)?;
+    said.nodes.iter().map(node_line).try_for_each(output::sentence)?;
     print_missing(&said.missing_rows, output::Form::Text)?;
     for segment in &said.segments {
         output::line("")?;
-        output::line(segment_line(segment))?;
+        output::sentence(segment_line(segment))?;
+        if segment.rows == 0 {
+            continue;
+        }
         print_ways(segment)?;
         if let Some(analysis) = &segment.analysis {
-            output::line(format_args!("  took {}", work(analysis)))?;
+            output::labelled("  took ", work(analysis))?;
         }
     }
     Ok(())
@@ -178,13 +200,7 @@ fn phases(analysis: &SearchAnalysis) -> String {
         ("merge", analysis.merge_us),
         ("columns", analysis.columns_us),
     ];
-    let phases = phases.map(|(name, us)| format!("{name} {}", micros(us))).join(", ");
-    format!(
-        "took {}: {phases}; {} rows found by {} distances",
-        micros(analysis.total_us),
-        output::count(analysis.hits),
-        output::count(analysis.distances),
-    )
+    phases.map(|(name, us)| format!("{name} {}", micros(us))).join(", ")
 }
 
 fn segment_line(segment: &SegmentPlan) -> String {
@@ -219,9 +235,12 @@ fn print_ways(segment: &SegmentPlan) -> Result<(), Failure> {
         ("read", Align::Right),
         ("pages", Align::Right),
         ("why", Align::Left),
-    ]);
+    ])
+    .whole(&[]);
     for candidate in &segment.ways {
-        grid.row(way_cells(candidate));
+        let took = segment.analysis.as_ref().filter(|_| candidate.chosen);
+        let run = candidate.run.or(took.map(|of| PlanRun { us: of.us, ..PlanRun::default() }));
+        grid.row(way_cells(&PlanCandidate { run, ..candidate.clone() }));
     }
     grid.print()
 }
@@ -397,7 +416,6 @@ fn segment_json(segment: &SegmentPlan) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use vicinal_client::proto::PlanRun;
 
     #[test]
     fn the_chosen_way_is_marked_and_a_way_without_cost_says_why() {

@@ -1,11 +1,9 @@
 //! `vicinal health`.
 
-use std::io::{Read as _, Write as _};
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::millis;
-use vicinal_terminal::output;
+use vicinal_terminal::{output, probe};
 
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
@@ -15,9 +13,6 @@ Examples:
 
 The command asks the HTTP port for /readyz. A server answers there under any load. While it
 replays its log after a start, it answers that it is not ready.";
-
-/// Bytes of an answer: a line and its headers.
-const ANSWER_BYTES_MAX: u64 = 64 * 1024;
 
 /// The arguments of `vicinal health`.
 #[derive(Debug, clap::Args)]
@@ -45,34 +40,12 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             "no answer from {http}: {error}; is a server running there (`http.address`)?"
         ))
     };
-    let answer = ask(http, Duration::from_millis((*timeout).into())).map_err(failed)?;
+    let answer =
+        probe::get(http, "/readyz", Duration::from_millis((*timeout).into())).map_err(failed)?;
     let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
     match head.split(' ').nth(1) {
         Some("200") => output::line(body.trim_end()),
         Some("503") => Err(Failure::new(body.trim_end())),
         _ => Err(Failure::new(format!("{http} is no HTTP port of a Vicinal server"))),
     }
-}
-
-fn ask(http: &str, timeout: Duration) -> std::io::Result<String> {
-    let unknown = || std::io::Error::other("the name has no address");
-    let address = http.to_socket_addrs()?.next().ok_or_else(unknown)?;
-    let mut stream = TcpStream::connect_timeout(&reachable(address), timeout)?;
-    stream.set_read_timeout(Some(timeout))?;
-    stream.set_write_timeout(Some(timeout))?;
-    write!(stream, "GET /readyz HTTP/1.1\r\nHost: {http}\r\nConnection: close\r\n\r\n")?;
-    let mut answer = String::new();
-    stream.take(ANSWER_BYTES_MAX).read_to_string(&mut answer)?;
-    Ok(answer)
-}
-
-/// A server that listens on all addresses is asked on loopback.
-fn reachable(mut address: SocketAddr) -> SocketAddr {
-    if address.ip().is_unspecified() {
-        address.set_ip(match address {
-            SocketAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
-            SocketAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
-        });
-    }
-    address
 }

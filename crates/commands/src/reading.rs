@@ -70,7 +70,7 @@ pub(crate) fn print_missing(missing_rows: &[String], form: output::Form) -> Resu
     if form == output::Form::Json && !missing_rows.is_empty() {
         return output::json(&json!({ "missing_rows": missing_rows }));
     }
-    missing_rows.iter().try_for_each(|missing| output::line(format_args!("incomplete: {missing}")))
+    missing_rows.iter().try_for_each(|missing| output::labelled("incomplete: ", missing))
 }
 
 #[cfg(test)]

@@ -28,6 +28,7 @@ const PAGE_ROWS: u32 = 4_096;
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
 Examples:
+  vicinal search -c words heavy rain
   vicinal search -c words --text 'a wind that brings rain' --highlight
   vicinal search -c words --text 'heavy rain' --id 42              hybrid: words and a vector
   vicinal search -c words --text 'monson rai' --typos --prefix     while somebody types
@@ -58,6 +59,7 @@ the last line is then { \"missing_rows\": [...] }.";
 
 /// The arguments of `vicinal search`.
 #[derive(Debug, clap::Args)]
+#[command(override_usage = "vicinal search -c <NAME> [OPTIONS] <WORDS|--about|--id|--vector|…>")]
 pub struct Args {
     #[command(flatten)]
     search: SearchArgs,

@@ -140,6 +140,7 @@ async fn drop_tenant(args: &Args, collection: &Collection, text: &str) -> Result
     }
     let done = written_text("deleted", answer.deleted, answer.copies);
     output::note(format_args!("tenant `{text}`: {done}"));
-    crate::undo::offer(&args.target, &answer.positions, answer.deleted, answer.copies);
+    crate::undo::offer(&args.target, collection, &answer.positions, answer.deleted, answer.copies)
+        .await;
     Ok(())
 }

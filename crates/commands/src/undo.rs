@@ -1,8 +1,9 @@
 //! `vicinal undo`.
 
 use serde_json::json;
+use std::time::Duration;
 use vicinal_client::proto::{Copies, Position, UndoResponse};
-use vicinal_client::{Moment, Value};
+use vicinal_client::{Collection, Moment, Value};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::FilterArgs;
@@ -12,6 +13,9 @@ use vicinal_terminal::tenant::KeyArgs;
 
 /// So many positions make a command of about three lines.
 const POSITIONS_SHOWN_MAX: usize = 24;
+
+/// How long a finished write waits to hear whether there is a past.
+const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
@@ -81,7 +85,9 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         "{old} rows {would}restored, {new} removed, {later} skipped as changed since"
     ));
     if positions.len() <= POSITIONS_SHOWN_MAX {
-        offer(&args.target, &positions, restored + removed, None);
+        if restored + removed > 0 {
+            print_command(&args.target, &positions);
+        }
     } else {
         let since = format!("--since {}", output::text(&Value::Timestamp(began_us)));
         let command = args.target.command("undo", &since);
@@ -90,9 +96,27 @@ pub fn run(args: &Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Prints the command that takes a write back, if it may have changed a row.
-pub(crate) fn offer(target: &Target, positions: &[Position], rows: u64, copies: Option<Copies>) {
-    if !positions.is_empty() && (rows > 0 || copies.is_some_and(|of| of.pending)) {
+/// Prints the command that takes a write back, if it may have changed a row and there is a past.
+pub(crate) async fn offer(
+    target: &Target,
+    collection: &Collection,
+    positions: &[Position],
+    rows: u64,
+    copies: Option<Copies>,
+) {
+    if (rows > 0 || copies.is_some_and(|of| of.pending)) && !keeps_no_past(collection).await {
+        print_command(target, positions);
+    }
+}
+
+/// Asks for an empty page of the feed. `DescribeHistory` needs a right that writers lack.
+async fn keeps_no_past(collection: &Collection) -> bool {
+    let page = tokio::time::timeout(PATIENCE, collection.changes().next_page()).await;
+    matches!(page, Ok(Err(failed)) if failed.to_string().contains("history.keep_s is 0"))
+}
+
+fn print_command(target: &Target, positions: &[Position]) {
+    if !positions.is_empty() {
         let command = target.command("undo", &format!("--write {}", session_text(positions)));
         output::note(format_args!("to take it back: {command}"));
     }

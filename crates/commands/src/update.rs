@@ -92,18 +92,18 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             }
         };
         let missing: Vec<_> = answer.missing.iter().map(|at| &ids[*at as usize]).collect();
+        let (updated, positions) = (answer.updated, &answer.positions);
         if args.json {
-            let (updated, session) = (answer.updated, session_text(&answer.positions));
-            let copies = copies_json(answer.copies);
+            let (session, copies) = (session_text(positions), copies_json(answer.copies));
             return output::json(
                 &json!({ "updated": updated, "missing": missing, "session": session, "copies": copies }),
             );
         }
-        output::note(written_text("updated", answer.updated, answer.copies));
+        output::note(written_text("updated", updated, answer.copies));
         for id in missing {
             output::note(format_args!("there is no row {id}{passing}"));
         }
-        crate::undo::offer(&args.target, &answer.positions, answer.updated, answer.copies);
+        crate::undo::offer(&args.target, &collection, positions, updated, answer.copies).await;
         Ok(())
     })
 }

@@ -2,7 +2,7 @@
 
 use crate::credentials::Credentials;
 use crate::failure::Failure;
-use crate::output;
+use crate::{hints, output};
 use std::pin::{Pin, pin};
 use std::sync::Once;
 use std::time::Duration;
@@ -15,6 +15,9 @@ const SLOW_REFUSAL: Duration = Duration::from_secs(1);
 
 const DEFAULT_ADDRESS: &str = "127.0.0.1:7878";
 
+/// Keeps these flags below a command's own in its help.
+const HEADING: &str = "Server";
+
 /// Where the server is.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Connection {
@@ -24,16 +27,17 @@ pub struct Connection {
         short = 'A',
         env = "VICINAL_ADDRESS",
         default_value = DEFAULT_ADDRESS,
-        value_name = "HOST:PORT"
+        value_name = "HOST:PORT",
+        help_heading = HEADING
     )]
     pub address: String,
 
     /// The database that holds the collection. Default: `default`.
-    #[arg(long, env = "VICINAL_DATABASE", value_name = "NAME")]
+    #[arg(long, env = "VICINAL_DATABASE", value_name = "NAME", help_heading = HEADING)]
     pub database: Option<String>,
 
     /// Compress long requests and answers by zstd. It pays for texts on a slow network.
-    #[arg(long)]
+    #[arg(long, help_heading = HEADING)]
     pub compress: bool,
 
     /// How to sign in.
@@ -82,6 +86,7 @@ impl Connection {
                 "{address} is left out: it belongs to another cluster than the other addresses"
             ));
         }
+        hints::remember(&client);
         Ok(client)
     }
 }
@@ -141,18 +146,17 @@ fn say_why() -> impl Fn(&Error, Duration) {
 /// Runs a client command to its end.
 pub fn block_on<T>(command: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let mut result = None;
-    run(pin!(async { result = Some(command.await) }))?;
-    result.expect("the command came to its end")
+    run(pin!(async { command.await.map(|value| result = Some(value)) }))?;
+    Ok(result.expect("the command came to its end"))
 }
 
 /// Not generic over the result, so that it is compiled only once.
-fn run(command: Pin<&mut dyn Future<Output = ()>>) -> Result<(), Failure> {
+fn run(command: Pin<&mut dyn Future<Output = Result<(), Failure>>>) -> Result<(), Failure> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
         .map_err(|error| Failure::new(format!("cannot start threads: {error}")))?;
-    runtime.block_on(command);
-    Ok(())
+    runtime.block_on(hints::advised(command))
 }
 
 /// Ids from the command line, in the type that the collection has.

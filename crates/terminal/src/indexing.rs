@@ -48,7 +48,7 @@ async fn watch(collection: &Collection, bar: &ProgressBar) -> Result<(), Failure
 }
 
 /// Rows that have their final index, and total rows to index.
-fn progress(segments: &[proto::SegmentDescription]) -> (u64, u64) {
+pub fn progress(segments: &[proto::SegmentDescription]) -> (u64, u64) {
     let mut done = 0.0;
     let mut total = 0;
     for segment in segments {

@@ -1,5 +1,6 @@
 //! Everything that is printed: lines, tables, JSON, progress bars, the error line.
 
+mod fitting;
 mod grid;
 
 pub use grid::{Align, Grid};
@@ -45,6 +46,20 @@ pub fn line(text: impl std::fmt::Display) -> Result<(), Failure> {
     }
 }
 
+/// Prints a text after a label. A terminal gets it broken between words, and a pipe as one line.
+pub fn labelled(label: &str, text: impl std::fmt::Display) -> Result<(), Failure> {
+    let Some(width) = terminal_width() else { return line(format_args!("{label}{text}")) };
+    let indent = console::measure_text_width(label);
+    let room = usize::from(width).saturating_sub(indent);
+    let lines = fitting::wrapped(&harmless(&text.to_string()), room);
+    line(format_args!("{label}{}", lines.join(&format!("\n{:indent$}", ""))))
+}
+
+/// Prints a text like [`labelled`], without a label.
+pub fn sentence(text: impl std::fmt::Display) -> Result<(), Failure> {
+    labelled("", text)
+}
+
 /// Prints a value as one line of JSON.
 pub fn json(value: &impl Serialize) -> Result<(), Failure> {
     let text = serde_json::to_string(value)
@@ -85,6 +100,11 @@ pub fn is_terminal() -> bool {
 fn terminal_width() -> Option<u16> {
     let (_, columns) = Term::stdout().size_checked()?;
     is_terminal().then_some(columns)
+}
+
+/// Lines of the terminal, if standard output is one.
+pub fn terminal_height() -> Option<usize> {
+    Term::stdout().size_checked().map(|(lines, _)| lines.into())
 }
 
 /// Truncates a text to fit a line in which `others` columns are already taken.

@@ -95,7 +95,7 @@ enum Command {
     #[command(after_help = search::EXAMPLES)]
     Search(search::Args),
 
-    /// Show a search's plan, the cost of the alternatives, and optionally timings.
+    /// Show the way that a search takes, its time and its recall.
     #[command(after_help = explain::EXAMPLES)]
     Explain(explain::Args),
 
@@ -135,7 +135,7 @@ enum Command {
     #[command(after_help = delete::EXAMPLES)]
     Delete(delete::Args),
 
-    /// Show a collection: columns, shards, segments, indexes, calibration.
+    /// Show a collection: its rows, size, state and columns.
     #[command(after_help = describe::EXAMPLES)]
     Describe(describe::Args),
 

@@ -2,6 +2,7 @@
 
 use super::{Store, shown};
 use serde_json::{Value, json};
+use vicinal_client::Cursor;
 use vicinal_client::proto::Snapshot;
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
@@ -75,6 +76,7 @@ pub(super) fn json_of(snapshot: &Snapshot) -> Value {
         json!({
             "database": of.database, "collection": of.collection, "rows": of.rows,
             "files": of.files, "bytes": of.bytes, "aliases": of.aliases, "shards": of.shards,
+            "cursor": (!of.cursor.is_empty()).then(|| Cursor(of.cursor.to_vec()).to_string()),
         })
     });
     json!({

@@ -65,15 +65,18 @@ pub(super) fn print(described: &DescribeCollectionResponse) -> Result<(), Failur
     }
     if let Some(queries) = described.queries.as_ref().filter(|queries| queries.searches > 0) {
         output::line("")?;
-        output::line(format_args!(
-            "asked for  {} searches, {:.0} % with a filter, k {:.0}, recall {:.2}; {} rows written, {} replaced",
-            output::count(queries.searches),
-            queries.filtered * 100.0,
-            queries.k,
-            queries.min_recall,
-            output::count(queries.rows_written),
-            output::count(queries.rows_replaced),
-        ))?;
+        output::labelled(
+            "asked for  ",
+            format_args!(
+                "{} searches, {:.0} % with a filter, k {:.0}, recall {:.2}; {} rows written, {} replaced",
+                output::count(queries.searches),
+                queries.filtered * 100.0,
+                queries.k,
+                queries.min_recall,
+                output::count(queries.rows_written),
+                output::count(queries.rows_replaced),
+            ),
+        )?;
     }
     output::line("")?;
     print_profiles(&weighed)?;
@@ -86,7 +89,7 @@ fn print_profiles(weighed: &[(String, &SegmentIndex)]) -> Result<(), Failure> {
     let texts = [("segment", Align::Right), ("column", Align::Left)];
     let columns: Vec<_> =
         texts.into_iter().chain(numbers.map(|name| (name, Align::Right))).collect();
-    let mut grid = Grid::new(&columns);
+    let mut grid = Grid::new(&columns).whole(&["column"]);
     for (segment, index) in weighed {
         let Some(profile) = &index.profile else { continue };
         grid.row([
@@ -113,7 +116,8 @@ fn print_forecasts(weighed: &[(String, &SegmentIndex)]) -> Result<(), Failure> {
         ("searches/s", Align::Right),
         ("memory", Align::Right),
         ("build", Align::Right),
-    ]);
+    ])
+    .whole(&["chosen, then next best"]);
     for (segment, index) in weighed {
         for (place, forecast) in index.forecasts.iter().take(SHOWN).enumerate() {
             let once = |text: &str| if place == 0 { text.to_owned() } else { String::new() };

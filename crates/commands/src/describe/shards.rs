@@ -62,7 +62,8 @@ pub(super) fn print(shards: &[ShardDescription]) -> Result<(), Failure> {
         ("memory", Align::Right),
         ("log", Align::Right),
         ("state", Align::Left),
-    ]);
+    ])
+    .whole(&[]);
     for of in shards {
         let indexed = if of.fully_indexed { "fully indexed" } else { "being indexed" };
         let state = match of.splits_into {

@@ -37,7 +37,8 @@ pub(super) fn print(described: &DescribeCollectionResponse) -> Result<(), Failur
         ("median", Align::Left),
         ("greatest", Align::Left),
         ("most common", Align::Left),
-    ]);
+    ])
+    .whole(&["column"]);
     for (segment, index, spread) in spreads {
         let quarter = |at: usize| spread.quarters.get(at).cloned().unwrap_or_default();
         let common =

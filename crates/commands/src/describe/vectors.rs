@@ -55,7 +55,8 @@ pub(super) fn print_models(described: &DescribeCollectionResponse) -> Result<(),
     if all.iter().any(|(_, of)| !of.query_prefix().is_empty() || !of.row_prefix().is_empty()) {
         heads.extend(["query prefix", "row prefix"]);
     }
-    let mut grid = Grid::new(&Vec::from_iter(heads.into_iter().map(|head| (head, Align::Left))));
+    let mut grid =
+        Grid::new(&Vec::from_iter(heads.into_iter().map(|head| (head, Align::Left)))).whole(&[]);
     for (column, embed) in all {
         let from = [std::slice::from_ref(&embed.from), &embed.also_from].concat().join(", ");
         let names = [column, &from, &embed.model, &embed.own_name].map(String::clone);

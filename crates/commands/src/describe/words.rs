@@ -59,7 +59,7 @@ pub(super) fn print_texts(described: &DescribeCollectionResponse) -> Result<(), 
         return Ok(());
     };
     let heads = ["text index", "columns", "language", "split", "accents", "positions", "k1", "b"];
-    let mut grid = Grid::new(&heads.map(|head| (head, Align::Left)));
+    let mut grid = Grid::new(&heads.map(|head| (head, Align::Left))).whole(&[]);
     for index in &texts.indexes {
         let default =
             if texts.indexes.len() > 1 && is_default(texts, index) { ", default" } else { "" };
@@ -97,7 +97,11 @@ pub(super) fn print_texts(described: &DescribeCollectionResponse) -> Result<(), 
                 .chain(synonyms),
         );
         if !all.is_empty() {
-            output::line(output::harmless(&format!("`{}` has {}", index.name, all.join(", "))))?;
+            output::sentence(output::harmless(&format!(
+                "`{}` has {}",
+                index.name,
+                all.join(", ")
+            )))?;
         }
     }
     Ok(())

@@ -10,33 +10,37 @@ use vicinal_terminal::output::{self, Align, Grid};
 
 pub(super) fn print(said: &ExplainResponse) -> Result<(), Failure> {
     if said.in_result_cache {
-        output::line("the result cache has the answer")?;
+        output::sentence("the result cache has the answer")?;
     }
-    let stages = outline(&said.stages, 0);
-    print_outline(said, &stages)?;
+    print_outline(said)?;
     output::line("")?;
     if let Some(analysis) = &said.analysis {
-        output::line(format_args!(
+        output::sentence(format_args!(
             "took {}; {} rows found",
             micros(analysis.total_us),
             output::count(analysis.hits)
         ))?;
     }
-    said.recall.iter().map(recall::told).try_for_each(output::line)?;
-    said.nodes.iter().map(node_line).try_for_each(output::line)?;
+    said.recall.iter().map(recall::told).try_for_each(output::sentence)?;
+    said.nodes.iter().map(node_line).try_for_each(output::sentence)?;
     print_missing(&said.missing_rows, output::Form::Text)?;
     for stage in &said.stages {
         if stage.kind != "text" && stage.segments.is_empty() && stage.why.is_none() {
             continue;
         }
-        output::line("")?;
-        output::line(heading(stage))?;
-        stage.why.iter().map(verdict).try_for_each(output::line)?;
-        stage.why.iter().try_for_each(print_terms)?;
-        print_words(stage)?;
+        print_stage(stage)?;
         print_segments(&stage.segments)?;
     }
     Ok(())
+}
+
+/// Prints a stage's words, and how it scores the row of --why.
+pub(super) fn print_stage(stage: &StagePlan) -> Result<(), Failure> {
+    output::line("")?;
+    output::sentence(heading(stage))?;
+    stage.why.iter().map(verdict).try_for_each(output::sentence)?;
+    stage.why.iter().try_for_each(print_terms)?;
+    print_words(stage)
 }
 
 /// The last stage and those below it, each with its level. Inputs stand before their stage.
@@ -47,17 +51,17 @@ fn outline(stages: &[StagePlan], level: usize) -> Vec<(usize, &StagePlan)> {
     std::iter::once((level, top)).chain(below).collect()
 }
 
-fn print_outline(said: &ExplainResponse, stages: &[(usize, &StagePlan)]) -> Result<(), Failure> {
+pub(super) fn print_outline(said: &ExplainResponse) -> Result<(), Failure> {
     let mut heads = vec![("stage", Align::Left), ("kind", Align::Left), ("by", Align::Left)];
     heads.extend(["weight", "depth", "predicted"].map(|head| (head, Align::Right)));
     if said.analysis.is_some() {
         heads.extend([("took", Align::Right), ("found", Align::Right)]);
     }
-    let mut grid = Grid::new(&heads);
+    let mut grid = Grid::new(&heads).whole(&[]);
     let time = |us: f64| if us > 0.0 { micros(us) } else { String::new() };
-    for (level, stage) in stages {
+    for (level, stage) in outline(&said.stages, 0) {
         grid.row([
-            format!("{}{}", "  ".repeat(*level), stage.name),
+            format!("{}{}", "  ".repeat(level), stage.name),
             stage.kind.clone(),
             if stage.kind == "fuse" { stage.target.to_lowercase() } else { stage.target.clone() },
             stage.weight.to_string(),
@@ -82,7 +86,7 @@ fn heading(stage: &StagePlan) -> String {
     format!("stage `{name}`: {rows} rows in scope, of {mean_length:.1} words on average")
 }
 
-fn verdict(why: &StageVerdict) -> String {
+pub(super) fn verdict(why: &StageVerdict) -> String {
     let score = why.score.map_or_else(String::new, |score| format!("scores {score:.4} and "));
     match why.rank {
         0 => format!("the row {score}is not handed up: {}", why.reason),
@@ -94,7 +98,7 @@ fn print_terms(why: &StageVerdict) -> Result<(), Failure> {
     if why.terms.is_empty() {
         return Ok(());
     }
-    let mut grid = Grid::new(&[("term", Align::Left), ("value", Align::Right)]);
+    let mut grid = Grid::new(&[("term", Align::Left), ("value", Align::Right)]).whole(&[]);
     for term in &why.terms {
         let value = match term.value {
             None => "null".to_owned(),
@@ -115,7 +119,7 @@ fn print_words(stage: &StagePlan) -> Result<(), Failure> {
     if stage.why.is_some() {
         heads.extend([("in the row", Align::Right), ("adds", Align::Right)]);
     }
-    let mut grid = Grid::new(&heads);
+    let mut grid = Grid::new(&heads).whole(&[]);
     for word in &stage.words {
         grid.row([
             word.word.clone(),
@@ -141,7 +145,7 @@ fn print_segments(segments: &[StageSegment]) -> Result<(), Failure> {
     if segments.iter().any(|of| of.blocks_read + of.blocks_skipped > 0) {
         heads.extend([("blocks read", Align::Right), ("skipped", Align::Right)]);
     }
-    let mut grid = Grid::new(&heads);
+    let mut grid = Grid::new(&heads).whole(&["  way"]);
     for of in segments {
         for (at, way) in of.ways.iter().enumerate() {
             let chosen = |text: String| if at == 0 { text } else { String::new() };
@@ -163,7 +167,7 @@ fn print_segments(segments: &[StageSegment]) -> Result<(), Failure> {
     grid.print()
 }
 
-fn way_name(way: &StageWay) -> String {
+pub(super) fn way_name(way: &StageWay) -> String {
     way.way.to_lowercase().replace('_', " ")
 }
 

@@ -13,7 +13,7 @@ use vicinal_files::{Format, parse_multi, parse_sparse};
 use vicinal_forms::{AnyCase, Likeness, Ranking};
 use vicinal_terminal::failure::Failure;
 
-/// At least one of these flags is given.
+/// At least one of these flags is given, or else bare words.
 const ASKED: [&str; 10] =
     ["text", "about", "id", "vector", "multi", "file", "sparse", "like", "unlike", "query"];
 
@@ -25,11 +25,16 @@ const EXAMPLES: &str = "Like and unlike";
 const ORDER: &str = "Rerankers, formulas and diversity";
 
 #[derive(Debug, clap::Args)]
-#[command(group = ArgGroup::new("asked").required(true).multiple(true).args(ASKED))]
+#[command(group = ArgGroup::new("typed").args(["text", "bare"]))]
 #[command(group = ArgGroup::new("dense").args(VECTORS))]
 #[command(group = ArgGroup::new("examples").multiple(true).args(["like", "unlike"]).conflicts_with_all(VECTORS))]
-#[command(group = ArgGroup::new("worded").args(["text", "query"]))]
+#[command(group = ArgGroup::new("worded").args(["text", "bare", "query"]))]
 pub(super) struct Question {
+    /// Rank rows by these words. Beside a vector, give them as --text.
+    // Otherwise `--id 1 2` would search for the word 2.
+    #[arg(value_name = "WORDS", required_unless_present_any = ASKED, conflicts_with_all = ASKED)]
+    bare: Vec<String>,
+
     /// Rank rows by these words. Together with a vector, the two rankings are fused.
     #[arg(long, value_name = "WORDS", allow_hyphen_values = true)]
     text: Option<String>,
@@ -103,7 +108,7 @@ pub(super) struct Question {
 type List = Vec<Vec<f32>>;
 
 #[derive(Debug, clap::Args)]
-#[group(requires = "text")]
+#[group(requires = "typed")]
 struct Words {
     /// The text index. Default: the collection's `default_text`.
     #[arg(long, value_name = "NAME", help_heading = WORDS)]
@@ -141,7 +146,7 @@ struct Fusion {
     fuse: Option<AnyCase<vicinal_forms::Fusion>>,
 
     /// The weight of the words in a fusion. That of a vector is 1.
-    #[arg(long, value_name = "WEIGHT", requires = "text", help_heading = WORDS)]
+    #[arg(long, value_name = "WEIGHT", requires = "typed", help_heading = WORDS)]
     text_weight: Option<f32>,
 
     /// Rows of each ranking that are fused, or that --formula and --diverse choose from. Default:
@@ -197,7 +202,7 @@ struct Order {
 impl Question {
     /// Whether it finds every row that has a vector.
     pub(super) fn is_dense(&self) -> bool {
-        self.text.is_none() && self.sparse.is_none() && self.query.is_none()
+        self.text().is_none() && self.sparse.is_none() && self.query.is_none()
     }
 
     /// Whether a part of it may be a dense vector, so that its recall is worth telling.
@@ -212,6 +217,10 @@ impl Question {
 
     pub(super) fn formula(&self) -> Option<&str> {
         self.order.formula.as_deref()
+    }
+
+    fn text(&self) -> Option<String> {
+        self.text.clone().or_else(|| (!self.bare.is_empty()).then(|| self.bare.join(" ")))
     }
 
     fn has_examples(&self) -> bool {
@@ -234,7 +243,7 @@ impl Question {
         let sparse_column =
             self.sparse_column.as_deref().unwrap_or(if has_first { "" } else { column });
         let is_fused =
-            usize::from(has_first) + self.sparse.iter().len() + self.text.iter().len() > 1;
+            usize::from(has_first) + self.sparse.iter().len() + self.text().iter().len() > 1;
         let is_reordered =
             formula.is_some() || self.order.diverse.is_some() || self.order.rerank.is_some();
         self.check(has_first, is_fused)?;
@@ -278,7 +287,7 @@ impl Question {
         let is_cut = order.formula.is_some() || order.diverse.is_some() || order.rerank.is_some();
         Err(Failure::new(if !self.vector_column.is_empty() && !has_column {
             "--vector-column needs a vector: --id, --vector, --file, --about or --like"
-        } else if order.rerank.is_some() && self.text.is_none() && self.about.is_none() {
+        } else if order.rerank.is_some() && self.text().is_none() && self.about.is_none() {
             "--rerank needs --text or --about as its question"
         } else if !is_fused
             && (fuse.is_some() || text_weight.is_some() || depth.is_some() && !is_cut)
@@ -315,7 +324,7 @@ impl Question {
 
     fn rerank(&self) -> Option<v1::Rerank> {
         let (model, question) =
-            (self.order.rerank.clone()?, self.text.as_ref().or(self.about.as_ref())?.clone());
+            (self.order.rerank.clone()?, self.text().or_else(|| self.about.clone())?);
         Some(v1::Rerank {
             question,
             model,
@@ -327,7 +336,7 @@ impl Question {
     /// The stage of --text.
     fn words(&self) -> Option<Stage> {
         let Words { all_words, min_words, min_percent, syntax, typos, prefix, .. } = self.words;
-        let (text, index) = (Some(self.text.clone()?), self.words.text_index.clone());
+        let (text, index) = (Some(self.text()?), self.words.text_index.clone());
         let weight = self.fusion.text_weight;
         Some(Stage {
             text,

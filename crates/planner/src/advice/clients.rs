@@ -30,7 +30,7 @@ fn single_searches(evidence: &Evidence, client: IpAddr, of: &Habits) -> Option<F
         figures: vec![("searches_per_s", rate)],
         cause: "Each request is received, checked, planned and answered by itself.".to_owned(),
         advice: "Where it has several queries at once, send them in one batch.".to_owned(),
-        command: "vicinal top --once".to_owned(),
+        command: "vicinal top --once --details".to_owned(),
         gain: Gain::of_nanos(
             "time of a query, in batches of 100",
             before,

@@ -107,7 +107,7 @@ fn pages(searched: &Searched<'_>) -> Option<Finding> {
         figures: vec![("paging_share", paging), ("wait_share", waited), ("cold_bytes", *cold_bytes as f64)],
         cause: format!("{} of its vectors and indexes are not in memory.", size(*cold_bytes)),
         advice: "Give the machine that much more memory. Or declare `objective: memory`, whose codes are smaller; the command shows the predicted time of each index.".to_owned(),
-        command: format!("vicinal describe {flags}"),
+        command: format!("vicinal describe {flags} --details"),
         gain: searched.saving(of.page_nanos as f64),
     })
 }

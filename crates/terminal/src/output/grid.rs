@@ -1,9 +1,10 @@
 //! Tables that fit the terminal.
 
+use super::fitting::{cut, wrapped};
 use super::{harmless, line, note, terminal_width};
 use crate::failure::Failure;
 use comfy_table::{Cell, CellAlignment, Table};
-use console::{measure_text_width, truncate_str};
+use console::measure_text_width;
 
 /// The spaces around a cell.
 const PADDING: usize = 2;
@@ -11,6 +12,9 @@ const PADDING: usize = 2;
 /// A text that is cut shorter than this says too little. Numbers are not cut, but ids may be texts.
 const TEXT_WIDTH_MIN: usize = 12;
 const NUMBER_WIDTH_MIN: usize = 36;
+
+/// A text that goes on in further lines gets at least this much.
+const WRAPPED_WIDTH_MIN: usize = 30;
 
 /// The alignment of a [`Grid`] column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,21 +32,32 @@ pub struct Grid {
     /// The headings, then the rows.
     lines: Vec<Vec<String>>,
     width: Option<usize>,
+    /// If nothing may be lost: the headings of the columns that name a row.
+    keys: Option<&'static [&'static str]>,
 }
 
 impl Grid {
     /// An empty table with these headings.
     pub fn new(columns: &[(&str, Align)]) -> Self {
         let aligns = columns.iter().map(|(_, align)| *align).collect();
-        let mut grid = Self { aligns, lines: Vec::new(), width: terminal_width().map(usize::from) };
+        let width = terminal_width().map(usize::from);
+        let mut grid = Self { aligns, lines: Vec::new(), width, keys: None };
         grid.row(columns.iter().map(|(name, _)| name.to_uppercase()));
         grid
+    }
+
+    /// Makes the table lose nothing in a terminal. Long texts go on in further lines, and columns
+    /// in a further table, which repeats the first one and those headed by `keys`.
+    #[must_use]
+    pub fn whole(self, keys: &'static [&'static str]) -> Self {
+        Self { keys: Some(keys), ..self }
     }
 
     /// Adds a row.
     pub fn row(&mut self, cells: impl IntoIterator<Item = String>) {
         // A letter with its accents is several characters.
-        let letters_max = self.width.map_or(usize::MAX, |width| 4 * width);
+        let letters_max =
+            self.width.filter(|_| self.keys.is_none()).map_or(usize::MAX, |width| 4 * width);
         let cell = |text: String| {
             let letters = text.chars().take(letters_max);
             let flat: String = letters.map(|it| if it.is_control() { ' ' } else { it }).collect();
@@ -56,42 +71,68 @@ impl Grid {
         let widths = self.widths();
         line(self.text(&widths))?;
         let left_out = &self.lines[0][widths.len()..];
-        if !left_out.is_empty() {
-            note(format_args!(
-                "too wide for the terminal, so left out: {}; pipe the output to see all",
-                left_out.join(" ")
-            ));
+        if left_out.is_empty() {
+            return Ok(());
         }
+        if let Some(keys) = self.keys {
+            line("")?;
+            return self.rest(widths.len(), keys).print();
+        }
+        let text = format!("no room for {}; pipe the output to see all", left_out.join(", "));
+        wrapped(&text, self.width.unwrap_or(usize::MAX)).into_iter().for_each(note);
         Ok(())
+    }
+
+    /// The table without its first `shown` columns, but for those that name a row.
+    fn rest(&self, shown: usize, keys: &[&str]) -> Self {
+        let is_key = |at: usize| at == 0 || keys.contains(&&*self.lines[0][at].to_lowercase());
+        // If only these had room, they would take it again.
+        let repeats = !(0..shown).all(is_key);
+        let kept = (0..self.aligns.len()).filter(|at| *at >= shown || repeats && is_key(*at));
+        let kept = Vec::from_iter(kept);
+        let cells =
+            |all: &Vec<String>| kept.iter().filter_map(|at| all.get(*at).cloned()).collect();
+        let aligns = kept.iter().map(|at| self.aligns[*at]).collect();
+        Self { aligns, lines: self.lines.iter().map(cells).collect(), ..*self }
     }
 
     fn text(&self, widths: &[usize]) -> String {
         let mut table = Table::new();
         table.load_style(comfy_table::presets::NOTHING);
-        for cells in &self.lines {
-            table.add_row(cells.iter().zip(widths).zip(&self.aligns).map(
-                |((text, width), align)| {
-                    let is_cut = self.width.is_some() && measure_text_width(text) > *width;
-                    let text = if is_cut { truncate_str(text, *width, "…") } else { text.into() };
-                    Cell::new(text).set_alignment(match align {
-                        Align::Left => CellAlignment::Left,
-                        Align::Right => CellAlignment::Right,
-                    })
-                },
-            ));
+        let fitted =
+            widths.iter().enumerate().map(|(at, width)| self.fitted(at, *width).into_iter());
+        let mut columns = Vec::from_iter(fitted);
+        for _ in &self.lines {
+            table.add_row(columns.iter_mut().zip(&self.aligns).map(|(texts, align)| {
+                Cell::new(texts.next().unwrap_or_default()).set_alignment(match align {
+                    Align::Left => CellAlignment::Left,
+                    Align::Right => CellAlignment::Right,
+                })
+            }));
         }
         table.trim_fmt()
+    }
+
+    /// The cells of a column, none wider than `width`.
+    fn fitted(&self, column: usize, width: usize) -> Vec<String> {
+        let texts = self.lines.iter().map(|cells| cells.get(column).map_or("", String::as_str));
+        match (self.width, self.keys) {
+            (None, _) => texts.map(str::to_owned).collect(),
+            (Some(_), None) => cut(&Vec::from_iter(texts), width),
+            (Some(_), Some(_)) => texts.map(|text| wrapped(text, width).join("\n")).collect(),
+        }
     }
 
     /// The width of each column that is shown.
     fn widths(&self) -> Vec<usize> {
         let Some(room) = self.width else { return vec![usize::MAX; self.aligns.len()] };
+        let text_min = self.keys.map_or(TEXT_WIDTH_MIN, |_| WRAPPED_WIDTH_MIN);
         let (mut columns, mut used) = (Vec::new(), 0);
         for (at, align) in self.aligns.iter().enumerate() {
             let cells = self.lines.iter().filter_map(|cells| cells.get(at));
             let whole = cells.map(|text| measure_text_width(text)).max().unwrap_or(0);
             let least = whole.min(match align {
-                Align::Left => measure_text_width(&self.lines[0][at]).max(TEXT_WIDTH_MIN),
+                Align::Left => measure_text_width(&self.lines[0][at]).max(text_min),
                 Align::Right => NUMBER_WIDTH_MIN,
             });
             used += least + PADDING;

@@ -117,6 +117,26 @@ fn the_past_needs_todays_right_to_manage_its_name_71() {
 }
 
 #[test]
+fn a_mistyped_collection_is_answered_only_with_names_that_the_caller_sees_74() {
+    let mut desk = Desk::new();
+    let server = Setup::new(desk.folder.path()).start();
+    desk.put("rows.csv", "id,vector\n1,[0 1]\n");
+    let root = desk.check(server.command(&[]), "keys create root --role admin", "");
+    let mut check =
+        |key: &str, line: &str, says: &str| desk.check(with_key(&server, key), line, says);
+    check(&root, "import -c words rows.csv", "");
+    for line in ["count -c wrods", "search -c WORDS --id 1", "history -c word"] {
+        check(&root, line, "error: did you mean `words`?");
+    }
+    check(&root, "count -c other", "error: create it first");
+    check(&root, "roles grant r read --on wrods", "");
+    let reader = check(&root, "keys create r --role r", "");
+    check(&reader, "count -c wrods", "error: `default`; create it first\n");
+    check(&root, "roles grant r read --on words", "");
+    check(&reader, "count -c wrods", "error: did you mean `words`?");
+}
+
+#[test]
 fn access_survives_a_kill_and_a_reset_lets_the_owner_back_in() {
     let mut desk = Desk::new();
     let setup = Setup::new(desk.folder.path());

@@ -140,7 +140,7 @@ async fn every_type_is_the_same_growing_sealed_and_after_a_kill() {
     server.kill();
     let server = desk.setup.start();
     check(&server).await;
-    let described = server.run(&["describe", "-c", "things"]);
+    let described = server.run(&["describe", "-c", "things", "--details"]);
     assert!(described.contains("array<int16>, default [1, -2]"), "{described}");
     // Once in the declaration and once in the existing segment.
     assert_eq!(described.matches("trigram").count(), 2, "{described}");

@@ -25,6 +25,7 @@ mod profiles;
 mod reads;
 mod released;
 mod scenarios;
+mod screens;
 mod serve;
 mod shards;
 mod shell;

@@ -17,11 +17,11 @@ fn top_and_slow_show_what_clients_did_without_their_values() {
         until(header, || history().contains(header).then_some(()));
     };
     run("bench ingest --rows 20000 --dim 8 --batch-rows 1000 --workers 1 --keep rows");
-    until_history_has("insert p50");
+    until_history_has("latencies of insert");
 
     let filter = Vec::from_iter((0..50).map(|at| format!("id % 98765{at} = 7"))).join(" or ");
     server.run(&["search", "-c", "rows", "--id", "1", "--filter", &filter]);
-    until_history_has("search p50");
+    until_history_has("latencies of search");
     let top = json(run("top --span 10min --json"));
     let mut calls = top["total"][0]["rpcs"].as_array().expect("calls").iter();
     assert_eq!(calls.find(|of| of["rpc"] == "Rows.Insert").expect("inserts")["items"], 20_000);
@@ -49,4 +49,16 @@ fn the_doctor_fails_for_an_urgent_finding_until_its_command_is_followed() {
     assert!(printed.contains("Priority 1  memory_limit\n"), "{printed}");
     let server = setup.with("MEMORY__LIMIT_BYTES", 0).start();
     assert_eq!(server.run(&["doctor"]), "Nothing is wrong.\n");
+}
+
+#[test]
+fn the_doctor_tells_a_disk_that_others_have_filled() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let server = Setup::new(folder.path()).with("STORAGE__DISK_RESERVE_BYTES", 1_u64 << 50).start();
+    let finding = until("the finding", || {
+        let all = json(server.command(&["doctor", "--json"]).output().expect("it starts").stdout);
+        all["findings"].as_array()?.iter().find(|of| of["rule"] == "disk_full").cloned()
+    });
+    assert!(finding["figures"]["own_bytes"].as_f64() > Some(0.0), "{finding}");
+    assert!(finding["advice"].to_string().contains("Other files fill the disk"), "{finding}");
 }

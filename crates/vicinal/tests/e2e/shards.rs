@@ -68,12 +68,12 @@ fn three_shards_answer_like_one_after_writes_a_kill_a_copy_and_a_restore() {
     write_to_both(&server, &["delete", "--filter", "price > 550"]);
     write_to_both(&server, &["delete", "3", "4", "5", "4000"]);
     assert_like_one(&server, "three");
-    let shown = server.run(&["describe", "-c", "three"]);
+    let shown = server.run(&["describe", "-c", "three", "--details"]);
     assert!(
         ["0 to 5460", "5461 to 10921", "10922 to 16383"].iter().all(|of| shown.contains(of)),
         "{shown}"
     );
-    assert!(!server.run(&["describe", "-c", "one"]).contains("slots"));
+    assert!(!server.run(&["describe", "-c", "one", "--details"]).contains("slots"));
 
     server.kill();
     let server = setup.start();

@@ -46,7 +46,7 @@ fn load(server: &Server) -> u64 {
     let segment = &described["segments"][0];
     assert!(number(&segment["far_bytes"]) > 5 * number(&segment["bytes"]), "{segment}");
     assert_has(
-        &server.run(&["describe", "-c", "words"]),
+        &server.run(&["describe", "-c", "words", "--details"]),
         &["tier       far, ", ", far", "FAR BYTES"],
     );
     assert_has(
@@ -74,8 +74,9 @@ async fn search(server: &Server) {
     let explained = json_of(server, &explain);
     assert!(number(&explained["far"]["trips"]) >= 2, "{explained}");
     assert!(explained["analysis"]["far"]["l1"].is_object(), "{explained}");
+    assert_has(&server.run(&explain), &["way     far ", "with empty caches: ", "far values: "]);
     assert_has(
-        &server.run(&explain),
+        &server.run(&[&explain[..], &["--details"]].concat()),
         &["with empty caches: ", "far values: ", "far codes", "far rows"],
     );
 }

@@ -43,7 +43,7 @@ fn an_export_gives_the_same_lists_and_indexes_in_every_format() {
     assert_eq!([&again["already_there"], &again["other_vectors"]], [3, 0]);
     desk.put("c.yaml", &DECLARATION.replace(", dimensions: 2", ""));
     desk.shows("apply -f c.yaml", "dimensions");
-    assert!(!desk.run("describe -c c").contains("dimensions"));
+    assert!(!desk.run("describe -c c --details").contains("dimensions"));
 }
 
 #[test]
