@@ -40,6 +40,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("segment", &["arrow-select"]),
     ("server", &["tonic-reflection"]),
     ("service", &["reqwest"]),
+    ("sources", &["pg_walstream", "reqwest", "tokio-postgres"]),
     ("store", &["foyer", "object_store", "reqwest"]),
     ("text", &["frostem", "icu_casemap", "icu_normalizer", "icu_properties"]),
     ("transport", &["rcgen", "x509-cert"]),

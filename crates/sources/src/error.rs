@@ -1,0 +1,59 @@
+//! Why a database could not be read or written.
+
+use vicinal_client::Code;
+
+/// One sentence with the cause and the way out.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct Error {
+    /// The sentence.
+    pub message: String,
+    /// Whether it may go away by itself, as an outage does.
+    pub is_passing: bool,
+}
+
+pub(crate) type Result<T> = std::result::Result<T, Error>;
+
+impl Error {
+    /// An error that stays until somebody acts.
+    pub fn new(message: impl std::fmt::Display) -> Self {
+        Self { message: message.to_string(), is_passing: false }
+    }
+
+    /// An error that is worth another attempt.
+    pub fn passing(message: impl std::fmt::Display) -> Self {
+        Self { message: message.to_string(), is_passing: true }
+    }
+}
+
+/// The first cause of a library's error. The outer ones say little more than that it failed.
+pub(crate) fn root(error: &(dyn std::error::Error + 'static)) -> String {
+    error.source().map_or_else(|| error.to_string(), root)
+}
+
+impl From<vicinal_client::Error> for Error {
+    fn from(error: vicinal_client::Error) -> Self {
+        let passing =
+            [Code::Unavailable, Code::DeadlineExceeded, Code::ResourceExhausted, Code::Aborted];
+        Self { message: error.to_string(), is_passing: passing.contains(&error.code()) }
+    }
+}
+
+impl From<tokio_postgres::Error> for Error {
+    fn from(error: tokio_postgres::Error) -> Self {
+        /// The classes of connections, conflicts, resources and shutdowns; a lock; a slot in use.
+        const PASSING: [&str; 6] = ["08", "40", "53", "57", "55P03", "55006"];
+        let Some(told) = error.as_db_error() else {
+            let cause = std::error::Error::source(&error);
+            let kind = cause.and_then(|of| of.downcast_ref()).map(std::io::Error::kind);
+            // A certificate that is refused counts as invalid data.
+            let is_passing =
+                cause.is_none() || kind.is_some_and(|of| of != std::io::ErrorKind::InvalidData);
+            let cause = cause.map(|cause| format!(": {}", root(cause))).unwrap_or_default();
+            return Self { message: format!("Postgres: {error}{cause}"), is_passing };
+        };
+        let hint = told.hint().map(|hint| format!("; {hint}")).unwrap_or_default();
+        let is_passing = PASSING.iter().any(|class| told.code().code().starts_with(class));
+        Self { message: format!("Postgres says: {}{hint}", told.message()), is_passing }
+    }
+}

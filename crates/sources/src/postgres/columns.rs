@@ -1,0 +1,223 @@
+//! What each type of Postgres becomes, and how it is selected and decoded.
+
+use super::connection::Postgres;
+use crate::error::Result;
+use postgres_protocol::escape::escape_identifier;
+use tokio_postgres::Row;
+use vicinal_files::{Cell, Declared, Field, NumberType, VectorForm};
+use vicinal_types::{ElementType, Metric, ScalarType};
+
+/// The columns, each with the type beneath its domains and its array, and with the operator class of
+/// its oldest index of pgvector. That may be on an expression, such as a cast to `halfvec`.
+const COLUMNS: &str = "
+    WITH RECURSIVE typed AS (
+        SELECT attnum, attname, atttypid AS type, atttypmod AS modifier, attndims::int AS declared, 0 AS depth
+        FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
+        UNION ALL
+        SELECT attnum, attname, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,
+            greatest(modifier, typtypmod), declared, depth + (typtype <> 'd')::int
+        FROM typed JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A'
+    )
+    SELECT attname::text AS name, typname::text AS base, format_type(type, -1) AS spelled, modifier,
+        typcategory::text AS category, CASE depth WHEN 0 THEN 0 ELSE greatest(depth, declared) END AS depth,
+        (SELECT opcname::text FROM pg_depend JOIN pg_index ON indexrelid = objid JOIN pg_opclass c ON c.oid = indclass[0]
+         WHERE classid = 'pg_class'::regclass AND refobjid = $1 AND refobjsubid = attnum AND indkey[0] IN (0, attnum)
+            AND opcname ~ '_(l1|l2|ip|cosine|hamming|jaccard)_ops$' AND (opcname ~ '^bit_') = (typname = 'bit')
+         ORDER BY objid LIMIT 1) AS class
+    FROM typed JOIN pg_type t ON t.oid = type WHERE typtype <> 'd' AND typcategory <> 'A' ORDER BY attnum";
+
+/// From 1970 to 2000, where the timestamps of Postgres begin.
+const EPOCH_US: i64 = 946_684_800_000_000;
+
+pub(super) struct Column {
+    pub(super) field: Field,
+    /// Its name in a statement.
+    pub(super) quoted: String,
+    /// The name of its type, and that in a statement. An array has `[]` behind the first.
+    pub(super) base: String,
+    pub(super) spelled: String,
+    /// What is selected. It has a cast, so that a changed type cannot be misread.
+    pub(super) selected: String,
+    pub(super) wire: Wire,
+}
+
+/// The binary form of what is selected.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Wire {
+    Bool,
+    Int,
+    Float32,
+    Float64,
+    Timestamp,
+    Digits,
+    Text,
+    Json,
+    /// Four bytes of length, and then big-endian numbers.
+    Numbers(NumberType),
+}
+
+/// The columns of the relation with this oid and this name in statements.
+pub(super) fn read(
+    session: &Postgres,
+    oid: u32,
+    name: &str,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Column>> {
+    let mut columns = Vec::new();
+    for row in session.all(COLUMNS, &[&oid])? {
+        let mut column = scalar(&row);
+        let own = column.field.name.clone();
+        if column.base.starts_with("numeric") && !has_room(row.get("modifier")) {
+            notes.push(format!(
+                "column `{own}` keeps 15 digits as a number; --type {own}=string keeps all"
+            ));
+        }
+        if let Some(mut declared) = vectors(&row) {
+            if declared.form == VectorForm::Sparse
+                && declared.metric.clone().is_some_and(|of| of != Ok(Metric::InnerProduct))
+            {
+                notes.push(format!("sparse column `{own}` is searched by inner product, unlike its index in Postgres"));
+            }
+            let Column { quoted, spelled, .. } = &column;
+            if declared.len == 0 && declared.form != VectorForm::Sparse {
+                let first = if declared.form == VectorForm::Multi { "[1]" } else { "" };
+                let query = format!(
+                    "SELECT cardinality({quoted}{first}::real[]) FROM {name} t WHERE {quoted}{first} IS NOT NULL LIMIT 1"
+                );
+                declared.len =
+                    session.all(&query, &[])?.first().map_or(0, |row| length(row.get(0)));
+            }
+            (column.selected, column.wire) = match (declared.form, &*column.base) {
+                (VectorForm::Dense, "vector") => {
+                    (format!("{quoted}::{spelled}"), Wire::Numbers(NumberType::F32))
+                }
+                (VectorForm::Dense, "halfvec") => {
+                    (format!("{quoted}::{spelled}"), Wire::Numbers(NumberType::F16))
+                }
+                (VectorForm::Dense, _) => {
+                    (format!("{quoted}::varbit"), Wire::Numbers(NumberType::U8))
+                }
+                _ => (format!("{quoted}::text"), Wire::Text),
+            };
+            if declared.len == 0 && declared.form != VectorForm::Sparse {
+                notes.push(format!("column `{own}` has neither a dimension nor a value; declare it, as with vector(384)"));
+                column.field.foreign_type = Some("vector without a dimension".to_owned());
+            } else {
+                column.field.vectors = Some(declared);
+            }
+        }
+        columns.push(column);
+    }
+    Ok(columns)
+}
+
+fn length(modifier: i32) -> usize {
+    modifier.try_into().unwrap_or(0)
+}
+
+/// Whether a `numeric` has no fraction and at most 18 digits. Its modifier holds both counts.
+fn is_whole(modifier: i32) -> bool {
+    modifier >= 4 && (modifier - 4) % 65_536 == 0 && modifier / 65_536 <= 18
+}
+
+fn has_room(modifier: i32) -> bool {
+    is_whole(modifier) || modifier >= 4 && modifier / 65_536 <= 15
+}
+
+/// All integers are int64 and all columns nullable, so that they survive the usual migrations.
+fn scalar(row: &Row) -> Column {
+    let (name, base): (&str, &str) = (row.get("name"), row.get("base"));
+    let (quoted, depth) = (format!("t.{}", escape_identifier(name)), row.get::<_, i32>("depth"));
+    let (cast, json) = (|to| format!("{quoted}::{to}"), format!("to_json({quoted})::text"));
+    let (mut scalar, mut wire, mut selected) = match (base, row.get("category")) {
+        (_, "C") | ("json" | "jsonb" | "hstore", _) => (ScalarType::Json, Wire::Json, json.clone()),
+        (_, "S" | "E") | ("uuid", _) => (ScalarType::String, Wire::Text, cast("text")),
+        ("bool", _) => (ScalarType::Bool, Wire::Bool, cast("bool")),
+        ("int2" | "int4" | "int8" | "oid", _) => (ScalarType::Int64, Wire::Int, cast("int8")),
+        ("float4", _) => (ScalarType::Float32, Wire::Float32, cast("float4")),
+        ("float8", _) => (ScalarType::Float64, Wire::Float64, cast("float8")),
+        ("numeric", _) if is_whole(row.get("modifier")) => {
+            (ScalarType::Int64, Wire::Digits, cast("text"))
+        }
+        ("numeric", _) => (ScalarType::Float64, Wire::Digits, cast("text")),
+        ("money", _) if depth == 0 => (ScalarType::Float64, Wire::Digits, cast("numeric::text")),
+        ("date" | "timestamp" | "timestamptz", _) => {
+            (ScalarType::Timestamp, Wire::Timestamp, cast("timestamptz"))
+        }
+        // As psql prints it. A cast would add a mask to an address.
+        _ => (
+            ScalarType::String,
+            Wire::Text,
+            format!("CASE WHEN {quoted} IS NOT NULL THEN concat({quoted}) END"),
+        ),
+    };
+    if depth > 0 {
+        (scalar, wire, selected) =
+            (scalar.array().filter(|_| depth == 1).unwrap_or(ScalarType::Json), Wire::Json, json);
+    }
+    let (field, base) = (
+        Field { scalar: Some(scalar), ..Field::untyped(name) },
+        base.to_owned() + &"[]".repeat(length(depth)),
+    );
+    Column { field, quoted, base, spelled: row.get("spelled"), selected, wire }
+}
+
+fn vectors(row: &Row) -> Option<Declared> {
+    let (mut len, class) = (length(row.get("modifier")), row.get::<_, Option<&str>>("class"));
+    let (form, element) = match (row.get("base"), row.get("depth")) {
+        ("vector", 0) => (VectorForm::Dense, ElementType::F32),
+        ("halfvec", 0) => (VectorForm::Dense, ElementType::F16),
+        ("vector", 1) => (VectorForm::Multi, ElementType::F32),
+        ("halfvec", 1) => (VectorForm::Multi, ElementType::F16),
+        ("sparsevec", 0) => (VectorForm::Sparse, ElementType::F32),
+        // Fewer bits without an index are flags. The last byte is filled up with zeros.
+        ("bit", 0) if len >= 64 || class.is_some() => {
+            len = len.div_ceil(8);
+            (VectorForm::Dense, ElementType::Binary)
+        }
+        _ => return None,
+    };
+    let metric = class.and_then(|class| class.rsplit('_').nth(1)).map(|name| {
+        let all =
+            [Metric::L2, Metric::InnerProduct, Metric::Cosine, Metric::Hamming, Metric::Jaccard];
+        all.into_iter().find(|metric| metric.to_string() == name).ok_or_else(|| name.to_owned())
+    });
+    Some(Declared { form, len, element, metric })
+}
+
+impl Wire {
+    /// Copies the numbers of a vector as little-endian ones.
+    pub(super) fn swap(self, bytes: &[u8], out: &mut Vec<u8>) {
+        let Self::Numbers(number) = self else { return };
+        bytes.get(4..).unwrap_or_default().clone_into(out);
+        if number == NumberType::F32 {
+            out.as_chunks_mut()
+                .0
+                .iter_mut()
+                .for_each(|of| *of = u32::from_le_bytes(*of).swap_bytes().to_le_bytes());
+        } else if number == NumberType::F16 {
+            out.as_chunks_mut::<2>().0.iter_mut().for_each(|of| of.reverse());
+        }
+    }
+
+    /// None if the bytes are not of this form.
+    #[expect(clippy::big_endian_bytes, reason = "the protocol of Postgres")]
+    pub(super) fn cell<'a>(self, bytes: &'a [u8], swapped: &'a [u8]) -> Option<Cell<'a>> {
+        let text = || str::from_utf8(bytes).ok().map(Into::into);
+        Some(match self {
+            Self::Bool => Cell::Bool(bytes != [0]),
+            Self::Int => Cell::Int(i64::from_be_bytes(bytes.try_into().ok()?)),
+            Self::Float32 => Cell::Float32(f32::from_be_bytes(bytes.try_into().ok()?)),
+            Self::Float64 => Cell::Float64(f64::from_be_bytes(bytes.try_into().ok()?)),
+            Self::Timestamp => match i64::from_be_bytes(bytes.try_into().ok()?) {
+                i64::MAX => Cell::Text("infinity".into()),
+                i64::MIN => Cell::Text("-infinity".into()),
+                micros => Cell::Timestamp(micros.checked_add(EPOCH_US)?),
+            },
+            Self::Digits => Cell::Digits(text()?),
+            Self::Text => Cell::Text(text()?),
+            Self::Json => Cell::Json(text()?),
+            Self::Numbers(number) => Cell::Numbers(number, swapped),
+        })
+    }
+}

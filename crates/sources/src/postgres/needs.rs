@@ -1,0 +1,55 @@
+//! What a sync needs of Postgres, each with the statement that grants it.
+
+use super::relation::{Relation, TREE};
+use crate::error::{Error, Result};
+
+/// A sentence or a null for each need. Once it is published, a table without a fitting replica
+/// identity refuses the application's updates. So all this is checked first.
+const NEEDS: &str = ", release AS (SELECT current_setting('server_version_num')::int / 10000 AS major)
+    SELECT unnest(ARRAY[
+        CASE WHEN major < 13 THEN 'PostgreSQL 13 or later.' END,
+        CASE WHEN pg_is_in_recovery() THEN 'The address of the primary, not of a standby.' END,
+        CASE WHEN current_setting('wal_level') <> 'logical'
+        THEN 'Logical decoding, and then a restart: ALTER SYSTEM SET wal_level = logical;' END,
+        CASE WHEN rolsuper OR rolreplication THEN NULL
+        WHEN to_regrole('rds_replication') IS NULL THEN format('The right to use slots: ALTER ROLE %I REPLICATION;', rolname)
+        WHEN NOT pg_has_role(to_regrole('rds_replication')::oid, 'MEMBER')
+        THEN format('The right to use slots: GRANT rds_replication TO %I;', rolname) END
+    ]) FROM release, pg_roles WHERE rolname = current_user
+    UNION ALL
+    SELECT format(unnest(ARRAY[
+    CASE WHEN relpersistence <> 'p' THEN 'A table that is in the log: ALTER TABLE %s SET LOGGED;' END, CASE
+        WHEN relkind NOT IN ('r', 'p') THEN 'A table, which %s is not.'
+        WHEN c.oid <> $1 AND NOT relispartition THEN 'Partitions instead of inheritance, or else a sync for %s alone.'
+        WHEN relkind = 'p' THEN NULL
+        WHEN major < 18 AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey) AND attgenerated <> '')
+        THEN 'PostgreSQL 18, since the primary key of %s is generated.'
+        WHEN NOT indimmediate AND relreplident <> 'f' THEN 'Its deferrable key in the log: ALTER TABLE %s REPLICA IDENTITY FULL;'
+        WHEN relreplident = 'n' OR relreplident = 'i' AND NOT indisreplident
+            OR relreplident = 'f' AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v')
+        THEN 'The primary key in the log: ALTER TABLE %s REPLICA IDENTITY DEFAULT;'
+    END]), format('%s.%I', relnamespace::regnamespace, relname))
+    FROM release, tree JOIN pg_class c USING (oid) LEFT JOIN pg_index ON indrelid = c.oid AND indisprimary";
+
+const MAY_PUBLISH: &str = "
+    SELECT pg_has_role(relowner, 'USAGE') AND has_database_privilege(current_database(), 'CREATE')
+    FROM pg_class WHERE oid = $1";
+
+/// Fails with all that is lacking. `publishing` makes the publication, if there is none yet.
+pub(super) fn check(relation: &Relation, publishing: Option<&str>) -> Result<()> {
+    let Relation { session, oid, name, .. } = relation;
+    let rows = session.all(&format!("{TREE}{NEEDS}"), &[oid])?;
+    let mut lacking = Vec::from_iter(rows.iter().filter_map(|row| row.get::<_, Option<String>>(0)));
+    if let Some(statements) = publishing
+        && !session.one(MAY_PUBLISH, &[oid])?.get::<_, bool>(0)
+    {
+        lacking.push(format!("A publication: {statements}"));
+    }
+    let list =
+        String::from_iter(lacking.iter().zip(1..).map(|(need, at)| format!(" ({at}) {need}")));
+    if list.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::new(format!("to follow {name}, an admin of Postgres must provide:{list}")))
+    }
+}
