@@ -2,6 +2,8 @@
 //!
 //! Each collection has a task that follows its feed, and that ends at any failure. A survey of both
 //! catalogues starts it again from its cursor. So a kill, a rename and an outage take one path.
+//!
+//! A table of Postgres is followed by `vicinal-import`, with the same state and metrics.
 
 mod comparison;
 mod declaration;
@@ -10,6 +12,7 @@ mod metrics;
 mod site;
 mod state;
 mod survey;
+mod table;
 mod writing;
 
 use crate::changes::until_signal;
@@ -19,6 +22,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_import::follow::{Aim, Job, TableArgs};
 use vicinal_terminal::connection::{Connection, block_on};
 use vicinal_terminal::credentials::SourceCredentials;
 use vicinal_terminal::failure::Failure;
@@ -30,23 +34,30 @@ const TICK: Duration = Duration::from_secs(1);
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
 Examples:
+  vicinal sync --from postgres://app@db/shop --table docs -c docs
+  vicinal sync --from postgres://app@db/shop --table docs -c docs --text body --embed mini
+  vicinal sync --from postgres://app@db/shop --table docs -c docs --remove
   vicinal sync --from vicinal://primary:7878 -A standby:7878 --state standby.json
   vicinal sync --from vicinal://a:7878,b:7878,c:7878 --state standby.json --http 127.0.0.1:7880
   vicinal sync --from vicinal://primary:7878 -A standby:7878 --check";
 
 /// The arguments of `vicinal sync`.
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("database", |of| of.help("Only this database. Default: all").env(None)))]
+#[command(mut_arg("database", |of| of.help("Only this database of a primary [default: all], or that of --collection").env(None)))]
 pub struct Args {
-    /// The primary, as vicinal://HOST:PORT,…. With vicinals:// it uses TLS. --address is the standby.
+    /// postgres://USER@HOST/DATABASE, or a primary as vicinal://HOST:PORT,…. With vicinals:// it uses
+    /// TLS. --address gets the rows.
     #[arg(long, value_name = "URL")]
     from: String,
 
-    /// The file that keeps the cursors, and which collections are copies.
-    #[arg(long, value_name = "FILE", required_unless_present = "check")]
+    #[command(flatten)]
+    table: TableArgs,
+
+    /// The file that keeps the cursors, and which collections are copies [default for a table: COLLECTION.sync.json].
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["check", "table"])]
     state: Option<PathBuf>,
 
-    /// End when the standby has caught up, or at the first failure.
+    /// End when the copy has caught up, or at the first failure.
     #[arg(long)]
     once: bool,
 
@@ -58,12 +69,16 @@ pub struct Args {
     #[arg(long, conflicts_with = "snapshot")]
     repair: bool,
 
-    /// Also take over collections of the standby that have rows of their own. Those rows go.
+    /// Also take over collections that have rows of their own. Those rows go.
     #[arg(long)]
     overwrite: bool,
 
+    /// Drop the slot and the publication in Postgres, and end. The collection stays.
+    #[arg(long, conflicts_with_all = ["check", "repair", "once", "overwrite", "http"])]
+    remove: bool,
+
     /// The standby was restored from the snapshot with this id: go on from there.
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", conflicts_with = "table")]
     snapshot: Option<String>,
 
     /// The store of that snapshot. Default: the standby's `snapshots.store`.
@@ -83,6 +98,24 @@ pub struct Args {
 
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
+    let mut connection = args.connection.clone();
+    // A standby must not heed this variable, and a table's collection must.
+    connection.database = connection.database.or_else(|| std::env::var("VICINAL_DATABASE").ok());
+    if let Some(mut job) = Job::new(&args.from, &args.source, &args.table, &connection)? {
+        let aims = [
+            (args.check, Aim::Check),
+            (args.remove, Aim::Remove),
+            (args.repair, Aim::Repair),
+            (args.once, Aim::Once),
+        ];
+        (job.aim, job.overwrites) =
+            (aims.iter().find(|of| of.0).map_or(Aim::Follow, |of| of.1), args.overwrite);
+        let name = args.table.collection.as_deref().unwrap_or_default();
+        let path = args.state.clone().unwrap_or_else(|| format!("{name}.sync.json").into());
+        return table::run(job, &path, format!("{}/{name}", connection.database()), args.http);
+    } else if args.remove || args.table.table.is_some() {
+        return Err(Failure::new("--table and --remove need --from postgres://USER@HOST/DATABASE"));
+    }
     let primary = addresses(&args.from)?;
     let Some(path) = args.state.as_ref().filter(|_| !args.check) else {
         return block_on(async { comparison::check(&connect(args, &primary).await?).await });
@@ -94,6 +127,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             outcome = follow => outcome,
             outcome = metrics::serve(args.http, &state) => outcome,
             outcome = state.keep_saving() => outcome,
+            outcome = state.keep_reporting() => outcome,
         }
     };
     let outcome = if args.ends() { block_on(work) } else { block_on(until_signal(work)) };
@@ -116,7 +150,9 @@ fn addresses(url: &str) -> Result<String, Failure> {
         }
         Some(("vicinal", rest)) => Ok(rest.to_owned()),
         Some(("vicinals", rest)) => Ok(format!("https://{}", rest.replace(',', ",https://"))),
-        _ => Err(Failure::new("--from names no known source; write vicinal://HOST:PORT")),
+        _ => Err(Failure::new(
+            "--from names no known source; write vicinal://HOST:PORT or postgres://USER@HOST/DATABASE",
+        )),
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod bad_rows;
 mod comparison;
+mod databases;
 mod documents;
 mod ids;
 mod insertion;
@@ -14,9 +15,12 @@ mod tiering;
 mod writing;
 
 pub(crate) use bad_rows::BadRows;
-pub(crate) use load::{load, show_progress};
+pub(crate) use comparison::StoredRows;
+pub(crate) use databases::address;
+pub(crate) use load::{chunk_size, load, show_progress};
 pub(crate) use options::{CHUNK, OnBadRow, Options};
-pub(crate) use preparation::lay_out;
+pub(crate) use preparation::{create, existing, lay_out, survey};
+pub(crate) use text_index::add as add_text_index;
 pub(crate) use tiering::TierArgs;
 pub use writing::Loaded;
 
@@ -26,6 +30,7 @@ use serde_json::json;
 use std::path::PathBuf;
 use vicinal_client::CollectionSpec;
 use vicinal_terminal::connection::{Target, block_on};
+use vicinal_terminal::credentials::SourceCredentials;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::ConditionArgs;
 use vicinal_terminal::flags::session_text;
@@ -41,6 +46,10 @@ Examples:
   vicinal import -c docs --text title=2 --text body --language english docs.jsonl
   vicinal import -c docs --embed mini --embed-from body docs.jsonl
   vicinal import -c manual --embed mini --language english docs/
+  vicinal import -c docs qdrant://localhost:6333/docs
+  vicinal import -c docs chroma://localhost:8000/docs
+  vicinal import -c docs milvus://localhost:19530/docs
+  vicinal import -c docs postgres://app@localhost/shop --table docs
   vicinal import -c docs --sparse splade docs.parquet
   vicinal import -c words parts/ 'more/*.jsonl.gz'
   vicinal import -c words --metric cosine --shards 4 words.parquet
@@ -71,6 +80,10 @@ pub struct Args {
 
     #[command(flatten)]
     documents: documents::DocumentArgs,
+
+    /// With postgres://USER@HOST/DATABASE in the place of a file: the table or view to read.
+    #[arg(long, value_name = "[SCHEMA.]NAME")]
+    table: Option<String>,
 
     /// Shards of a new collection [default: 1, or as many as an exported collection had].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
@@ -134,6 +147,9 @@ pub struct Args {
     /// Print JSON.
     #[arg(long)]
     json: bool,
+
+    #[command(flatten)]
+    source: SourceCredentials,
 }
 
 /// Runs the command.
@@ -152,7 +168,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         };
         return documents::run(&folders, &args.target, &options, args.json.into());
     }
-    let source = args.files.open()?;
+
     let mut options = Options {
         mode: match (args.update, args.upsert) {
             (true, _) => Mode::Update,
@@ -175,6 +191,17 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         rate: args.rate,
         wait_indexed: args.wait_indexed,
     };
+    if let Some(url) = args.files.url().filter(|_| args.files.files.len() == 1) {
+        let (address, table) = (address(url, &args.source)?, args.table.as_deref());
+        let job =
+            databases::Job { address, table, files: &args.files, target: &args.target, options };
+        return block_on(job.run(|loaded, session| print(loaded, session, args)));
+    } else if args.table.is_some() {
+        return Err(Failure::new(
+            "--table needs postgres://USER@HOST/DATABASE in the place of a file",
+        ));
+    }
+    let source = args.files.open()?;
     block_on(async {
         let client = args.target.connection.connect_for_load().await?;
         if args.append {
@@ -204,6 +231,12 @@ fn print(loaded: &Loaded, session: Option<String>, args: &Args) -> Result<(), Fa
         if count > 0 {
             line.push_str(&format!("  {name} {count}"));
         }
+    }
+    for (name, count) in
+        ["source_rows", "collection_rows"].into_iter().zip(loaded.counts.into_iter().flatten())
+    {
+        object[name] = count.into();
+        line.push_str(&format!("  {name} {count}"));
     }
     object["copies"] = copies_json(loaded.copies);
     if let Some(copies) = copies_text(loaded.copies).filter(|_| !args.json) {

@@ -58,7 +58,7 @@ pub struct Credentials {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Signing in at the source")]
 pub struct SourceCredentials {
-    /// A file with a key or a JWT. Otherwise VICINAL_FROM_KEY_FILE names one, or VICINAL_FROM_KEY holds the key.
+    /// A file with its key, token or password. Otherwise VICINAL_FROM_KEY_FILE names one, or VICINAL_FROM_KEY holds it.
     #[arg(long, value_name = "FILE")]
     from_key_file: Option<PathBuf>,
 
@@ -76,6 +76,21 @@ pub struct SourceCredentials {
 }
 
 impl SourceCredentials {
+    /// Reads the key, the authority, and the certificate with its private key, for another database.
+    pub fn texts(&self) -> Result<[Option<String>; 3], Failure> {
+        let path = self
+            .from_key_file
+            .clone()
+            .or_else(|| variable("VICINAL_FROM_KEY_FILE").map(Into::into));
+        let key =
+            path.as_deref().map(read_secret).transpose()?.or_else(|| variable("VICINAL_FROM_KEY"));
+        let private =
+            self.from_certificate_key.as_deref().map(read_secret).transpose()?.unwrap_or_default();
+        let own = self.from_certificate.as_deref().map(certificates).transpose()?;
+        let ca = self.from_ca.as_deref().map(certificates).transpose()?;
+        Ok([key, ca, own.map(|own| format!("{own}\n{private}"))])
+    }
+
     /// Returns a client's builder. Of the others, it takes only `--allow-plaintext`.
     pub fn builder(&self, others: &Credentials) -> Result<ClientBuilder, Failure> {
         let own = Credentials {

@@ -1,6 +1,7 @@
 //! The commands and their help.
 
 use crate::commands::{audit, calibrate, cluster, demo, doctor, machine, serve, size, verify};
+use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
 use vicinal_admin::{profile, slow, snapshot, store, top, warm};
@@ -79,7 +80,7 @@ enum Command {
     #[command(after_help = apply::EXAMPLES)]
     Apply(apply::Args),
 
-    /// Load files into a collection: Parquet, CSV, JSON, NumPy and others.
+    /// Load files or another database: Parquet, CSV, Postgres, Qdrant and others.
     #[command(after_help = import::EXAMPLES)]
     Import(import::Args),
 
@@ -171,7 +172,7 @@ enum Command {
     #[command(after_help = changes::EXAMPLES)]
     Changes(changes::Args),
 
-    /// Keep a standby in step with another cluster, or compare the two.
+    /// Keep rows in step with a table of Postgres, or with another cluster.
     #[command(after_help = sync::EXAMPLES)]
     Sync(sync::Args),
 
@@ -316,7 +317,10 @@ impl Cli {
     pub(crate) fn from_arguments() -> Self {
         let command = Self::command();
         let template = grouped_help(&command);
-        let matches = command.help_template(template).get_matches();
+        let matches = command
+            .help_template(template)
+            .try_get_matches()
+            .unwrap_or_else(|error| without_urls(error).exit());
         Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
     }
 
@@ -378,6 +382,18 @@ impl Cli {
             Command::Bench(args) => vicinal_bench::run(&args, vicinal_server::held_bytes),
         }
     }
+}
+
+/// A URL in the wrong place may hold a password.
+fn without_urls(mut error: clap::Error) -> clap::Error {
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidValue, ContextKind::InvalidSubcommand]
+    {
+        let text = error.get(kind).map(ToString::to_string).unwrap_or_default();
+        if let Some((scheme, _)) = text.split_once("://") {
+            error.insert(kind, ContextValue::String(format!("{scheme}://…")));
+        }
+    }
+    error
 }
 
 #[cfg(test)]

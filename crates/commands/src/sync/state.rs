@@ -14,7 +14,7 @@ use vicinal_terminal::output;
 use vicinal_types::{Clock as _, SystemClock};
 
 /// The lag is printed once in so many ticks.
-const REPORT_TICKS: u64 = 10;
+const REPORT_TICKS: u32 = 10;
 
 pub(super) struct State {
     path: PathBuf,
@@ -31,6 +31,12 @@ pub(super) struct Known {
     clusters: Vec<String>,
     /// By the number of the primary's collection.
     pub(super) copies: BTreeMap<u32, Copied>,
+    /// That of a sync from Postgres.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) table: Option<vicinal_import::follow::Saved>,
+    /// Its collection, and the time as in [`Copied`].
+    #[serde(skip)]
+    pub(super) table_in_step_us: Option<(String, u64)>,
     /// By the name of the collection. That of the survey has the empty one.
     #[serde(skip)]
     pub(super) failures: BTreeMap<String, String>,
@@ -95,32 +101,36 @@ impl State {
         }
     }
 
-    /// Only the main task saves, so that no older text replaces a newer one.
+    /// Only one task saves, so that no older text replaces a newer one.
     pub(super) fn save(&self) -> Result<(), Failure> {
         let text = serde_json::to_string_pretty(&*self.known()).map_err(Failure::new)?;
         replace_file(&self.path, &text)
     }
 
     pub(super) async fn keep_saving(&self) -> Result<(), Failure> {
-        for tick in 1_u64.. {
+        loop {
             tokio::time::sleep(TICK).await;
             self.save()?;
-            if tick.is_multiple_of(REPORT_TICKS) {
-                let (lags, failing) = (self.lags_s(), self.known().failures.len());
-                let (count, lag) = (lags.len(), lags.into_values().fold(0.0, f64::max));
-                output::note(format_args!(
-                    "lag {lag:.1} s, {count} collections, {failing} failures"
-                ));
-            }
         }
-        Ok(())
     }
 
-    /// For each collection of the primary, the most that its copy can be behind.
+    pub(super) async fn keep_reporting(&self) -> Result<(), Failure> {
+        loop {
+            tokio::time::sleep(REPORT_TICKS * TICK).await;
+            let (lags, failing) = (self.lags_s(), self.known().failures.len());
+            let (count, lag) = (lags.len(), lags.into_values().fold(0.0, f64::max));
+            let [many, failures] = [count, failing].map(|count| if count == 1 { "" } else { "s" });
+            output::note(format_args!(
+                "lag {lag:.1} s, {count} collection{many}, {failing} failure{failures}"
+            ));
+        }
+    }
+
+    /// For each collection, the most that its copy can be behind.
     pub(super) fn lags_s(&self) -> BTreeMap<String, f64> {
-        let now = SystemClock.unix_micros();
-        let lag =
-            |of: &Copied| Some((of.name.clone()?, now.saturating_sub(of.in_step_us) as f64 / 1e6));
-        self.known().copies.values().filter_map(lag).collect()
+        let (now, known) = (SystemClock.unix_micros(), self.known());
+        let copies = known.copies.values().filter_map(|of| Some((of.name.clone()?, of.in_step_us)));
+        let all = copies.chain(known.table_in_step_us.clone());
+        all.map(|(name, us)| (name, now.saturating_sub(us) as f64 / 1e6)).collect()
     }
 }

@@ -8,22 +8,23 @@ use vicinal_client::{
     VectorType,
 };
 use vicinal_files::{Layout, MultiColumn, SparseColumn};
-use vicinal_terminal::failure::Failure;
 
 /// Rows of one lookup whose size the declaration does not tell. The longest sparse vectors of a
 /// column then fill half a message.
 const UNSIZED_ROWS_MAX: usize = 256;
 
 /// The columns by which the rows of a collection are recognised.
-pub(super) struct StoredRows {
-    pub(super) collection: Collection,
+pub(crate) struct StoredRows {
+    pub(crate) collection: Collection,
     vectors: Vec<(String, VectorType)>,
     /// The columns in which a row that brought no vector has got one.
     embedded: Vec<String>,
     sparse: Vec<SparseColumn>,
     multi: Vec<MultiColumn>,
-    /// The columns of strings, if there are no dense vectors.
+    /// The columns of strings, if there are no dense vectors. For a sync, all scalar columns.
     texts: Vec<String>,
+    /// Whether the lengths of cosine vectors count.
+    is_exact: bool,
     shard_key: Option<String>,
     /// Maximum rows per response.
     rows_max: usize,
@@ -33,13 +34,13 @@ pub(super) struct StoredRows {
 
 /// The result of looking up rows.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Found {
+pub(crate) struct Found {
     /// Rows whose ids exist.
     pub(super) there: usize,
     /// Indexes of the rows that exist with different vectors.
-    pub(super) others: Vec<usize>,
+    pub(crate) others: Vec<usize>,
     /// Indexes of the rows that were not found.
-    pub(super) absent: Vec<usize>,
+    pub(crate) absent: Vec<usize>,
 }
 
 impl StoredRows {
@@ -60,11 +61,18 @@ impl StoredRows {
             vectors,
             sparse,
             multi,
+            is_exact: false,
             texts,
             shard_key,
             rows_max,
             rows_before,
         }
+    }
+
+    /// Compares all columns of a layout.
+    pub(crate) fn exact(collection: Collection, layout: &Layout) -> Self {
+        let texts = layout.scalars.iter().map(|column| column.name.clone()).collect();
+        Self { texts, is_exact: true, ..Self::new(collection, layout, 0) }
     }
 
     /// What is compared, for messages.
@@ -87,7 +95,11 @@ impl StoredRows {
     }
 
     /// Looks up the rows at `places`, which must be ascending.
-    pub(super) async fn find(&self, rows: &Rows, places: &[usize]) -> Result<Found, Failure> {
+    pub(crate) async fn find(
+        &self,
+        rows: &Rows,
+        places: &[usize],
+    ) -> vicinal_client::Result<Found> {
         let columns: Vec<_> = self.names().collect();
         let (mut found, mut tenants) = (Found::default(), BTreeMap::<_, Vec<_>>::new());
         for &place in places {
@@ -137,7 +149,11 @@ impl StoredRows {
             given.vector(name, row),
             stored.vector(name, at),
         ) {
-            (Some(given), Some(stored)) => is_stored_as(*kind, &given, &stored),
+            (Some(given), Some(stored)) => {
+                given == stored
+                    || is_stored_as(*kind, &given, &stored)
+                        && (!self.is_exact || have_one_length(kind.element(), &given, &stored))
+            }
             (None, Some(_)) => self.embedded.contains(name),
             (given, stored) => given == stored,
         };
@@ -187,23 +203,35 @@ fn is_stored_as(kind: VectorType, given: &[f32], stored: &[f32]) -> bool {
 /// unit vector and a length, and rounds before and after multiplying them. Lengths are not
 /// compared, because vectors too long for 16-bit floats come back at unit length.
 fn have_one_direction(element: ElementType, given: &[f32], stored: &[f32]) -> bool {
-    // Bits of precision, and half of the smallest positive number.
-    let (digits, least) = match element {
-        ElementType::F16 => (11, 2.0_f64.powi(-25)),
-        ElementType::Bf16 => (8, 0.0),
-        ElementType::F32 | ElementType::I8 | ElementType::U8 | ElementType::Binary => (24, 0.0),
-    };
-    let length =
-        |vector: &[f32]| vector.iter().map(|x| f64::from(*x) * f64::from(*x)).sum::<f64>().sqrt();
-    let given_length = length(given);
+    let ((relative, least), given_length) = (precision(element), length(given));
     let scale = given_length / length(stored);
-    // Each element is rounded twice, and the lengths computed from them have the same error.
-    let relative = 8.0 * 2.0_f64.powi(-digits);
+
     let absolute = 2.0 * least * (given_length + 1.0);
     given.iter().zip(stored).all(|(given, stored)| {
         let (given, stored) = (f64::from(*given), f64::from(*stored) * scale);
         (given - stored).abs() <= relative * given.abs() + absolute
     })
+}
+
+fn have_one_length(element: ElementType, given: &[f32], stored: &[f32]) -> bool {
+    let (relative, least) = precision(element);
+    (length(given) - length(stored)).abs()
+        <= relative * length(given) + 2.0 * least * given.len() as f64
+}
+
+/// The relative error of a cosine column, and half of its smallest positive number.
+fn precision(element: ElementType) -> (f64, f64) {
+    let (digits, least) = match element {
+        ElementType::F16 => (11, 2.0_f64.powi(-25)),
+        ElementType::Bf16 => (8, 0.0),
+        ElementType::F32 | ElementType::I8 | ElementType::U8 | ElementType::Binary => (24, 0.0),
+    };
+    // Each element is rounded twice, and the lengths computed from them have the same error.
+    (8.0 * 2.0_f64.powi(-digits), least)
+}
+
+fn length(vector: &[f32]) -> f64 {
+    vector.iter().map(|x| f64::from(*x) * f64::from(*x)).sum::<f64>().sqrt()
 }
 
 #[cfg(test)]

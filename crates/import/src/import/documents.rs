@@ -203,7 +203,8 @@ async fn open(
                 .any(|name| columns.iter().all(|of| of.name != *name))
             {
                 "without the columns of documents: path, folder, heading, text and start"
-            } else if !files.embed.iter().all(has_model) || !text.language.iter().all(has_language)
+            } else if !files.column.embed.iter().all(has_model)
+                || !text.language.iter().all(has_language)
             {
                 "with another model or language than the flags say"
             } else {
@@ -241,7 +242,7 @@ fn declaration(spec: &CollectionSpec, files: &FileArgs) -> CollectionSpec {
         .column("text")
         .language(text.language.unwrap_or_default());
     let mut spec = spec.column("start", ScalarType::Int64).text_index(words);
-    if let Some(model) = &files.embed {
+    if let Some(model) = &files.column.embed {
         let model = EmbedSpec::new(model, "heading").also_from("text");
         spec = spec.vector_column(VectorSpec::embedded(
             "vector",

@@ -9,7 +9,7 @@ use super::writing::{Destination, Loaded, Writing};
 use indicatif::ProgressBar;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
-use vicinal_client::{Client, FlushUntil, vector_type};
+use vicinal_client::{Client, Collection, FlushUntil, vector_type};
 use vicinal_files::{Batch, Chunk, ChunkSize, FileError, Layout, Reader, Source};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::{indexing, output};
@@ -36,11 +36,21 @@ pub(crate) async fn load(
     source: Source,
     options: &Options,
 ) -> Result<Loaded, Failure> {
-    let (started, collection) = (SystemClock.now(), client.collection(name));
-    let mut loaded = send(client, name, source, options, started).await?;
+    let started = SystemClock.now();
+    let loaded = send(client, name, source, options, started).await?;
+    finish(&client.collection(name), loaded, options, started).await
+}
+
+/// Waits for the indexes, if the options ask for that.
+pub(super) async fn finish(
+    collection: &Collection,
+    mut loaded: Loaded,
+    options: &Options,
+    started: Instant,
+) -> Result<Loaded, Failure> {
     if options.wait_indexed {
         collection.flush(FlushUntil::Sealed).await?;
-        indexing::wait(&collection).await?;
+        indexing::wait(collection).await?;
         loaded.indexed_s = Some(seconds_since(started));
     }
     Ok(loaded)
@@ -122,11 +132,11 @@ pub(crate) fn show_progress(source: &mut Source) -> ProgressBar {
     bar
 }
 
-fn seconds_since(started: Instant) -> f64 {
+pub(super) fn seconds_since(started: Instant) -> f64 {
     SystemClock.now().saturating_duration_since(started).as_secs_f64()
 }
 
-fn chunk_size(
+pub(crate) fn chunk_size(
     existing: Option<&Existing>,
     layout: &Layout,
     options: &Options,

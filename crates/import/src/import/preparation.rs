@@ -10,7 +10,7 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::{output, scaling};
 
 /// Describes the collection. If there is none and the file is an export, it is created first.
-pub(super) async fn existing(
+pub(crate) async fn existing(
     client: &Client,
     name: &str,
     source: &Source,
@@ -88,7 +88,7 @@ fn check_scaling(name: &str, has: &proto::Scaling, options: &Options) -> Result<
 }
 
 /// Creates the collection, with the shards, the replication and the tier that the options ask for.
-pub(super) async fn create(
+pub(crate) async fn create(
     client: &Client,
     mut spec: CollectionSpec,
     options: &Options,
@@ -148,7 +148,7 @@ fn declared(
 }
 
 /// Reads the files once, to learn their columns.
-pub(super) fn survey(source: &mut Source, existing: Option<&Existing>) -> Result<(), Failure> {
+pub(crate) fn survey(source: &mut Source, existing: Option<&Existing>) -> Result<(), Failure> {
     if let Some(existing) = existing {
         let scalars = existing.spec.columns.iter().map(|column| &column.name);
         let sparse = existing.sparse.iter().map(|column| &column.name);

@@ -7,7 +7,7 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
 /// Adds the index, unless it is there. One with the same name must agree with the flags.
-pub(super) async fn add(existing: &Existing, wanted: &TextChoice) -> Result<(), Failure> {
+pub(crate) async fn add(existing: &Existing, wanted: &TextChoice) -> Result<(), Failure> {
     let Some(spec) = wanted.spec() else { return Ok(()) };
     let (collection, name) = (&existing.spec.name, TextChoice::NAME);
     let Some(index) = existing.texts.iter().find(|index| index.name == name) else {

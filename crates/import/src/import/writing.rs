@@ -37,6 +37,8 @@ pub struct Loaded {
     /// Seconds from the first byte read until everything was indexed, if the import waited for
     /// that.
     pub indexed_s: Option<f64>,
+    /// After an import from a database: its rows, and those of the collection.
+    pub counts: Option<[u64; 2]>,
 }
 
 /// Where batches go.
