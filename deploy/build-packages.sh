@@ -5,6 +5,7 @@
 #
 # VICINAL_PROGRAM and VICINAL_MODULE name the program and the Python module, by default those in
 # target/dist. DIST names another folder for the packages.
+# The portable wheel goes into portable/ there, so that `pip install dist/*.whl` names one file.
 set -euo pipefail
 umask 022
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
@@ -20,7 +21,11 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 wheel() {
-    rm -f "$dist"/vicinal-*.whl
+    local tools
+    tools=$(deploy/python-env.sh python-portable-packaging clients/python/packaging-requirements.txt)
+    rm -f "$dist"/{,portable/}vicinal-*.whl
+    (cd clients/python && PYTHONDONTWRITEBYTECODE=1 VICINAL_PORTABLE=1 \
+        "$tools/bin/hatchling" build --target wheel --directory "$dist/portable" >/dev/null)
     (cd clients/python && PYTHONDONTWRITEBYTECODE=1 hatchling build --target wheel --directory "$dist" >/dev/null)
 }
 
@@ -69,5 +74,5 @@ for package in "$@"; do
 done
 cd "$dist"
 shopt -s nullglob
-sha256sum vicinal*.{whl,deb,tar.gz} >SHA256SUMS
-du -h "$dist"/vicinal*.{whl,deb,tar.gz}
+sha256sum {,portable/}vicinal*.{whl,deb,tar.gz} >SHA256SUMS
+du -h "$dist"/{,portable/}vicinal*.{whl,deb,tar.gz}

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Checks the Python package: its types and stubs, then the tests and examples on a built wheel.
+# Checks the Python package: its types and stubs, then the tests and examples on both built wheels.
 #
 #   clients/python/check.sh WHEEL [PYTEST ARGUMENTS]
+#
+# WHEEL is the compiled one. The portable one lies in portable/ beside it.
 set -euo pipefail
 wheel=$(realpath "${1:?give the wheel, which \`make wheel\` builds}")
 shift
@@ -18,8 +20,30 @@ types() {
     bin/stubtest vicinal._native
 }
 
+# Its environment has only the wheel, and borrows the libraries and the server of the other.
+portable() {
+    local own=$tools/portable sites
+    "$tools/bin/python" -m venv --clear --without-pip "$own"
+    "$tools/bin/uv" pip install --quiet --no-cache --no-deps --python "$own" "${wheel%/*}"/portable/vicinal-*.whl
+    sites=({"$tools","$own"}/lib/python*/site-packages)
+    echo "${sites[0]}" >"${sites[1]}/borrowed.pth"
+    "$own/bin/python" -P -c 'from vicinal._wheel import IS_PORTABLE; assert IS_PORTABLE'
+    unset UPDATE
+    VICINAL_PROGRAM=$tools/bin/vicinal suite "$own" "$@"
+}
+
+suite() {
+    "$1/bin/python" -P -m pytest --quiet -rfEs -p no:cacheprovider "${@:2}"
+}
+
 types &
+typing=$!
+portable "$@" >"$tools/portable.log" 2>&1 &
 status=0
-"$tools/bin/pytest" --quiet -p no:cacheprovider "$@" || status=1
+echo 'the compiled wheel:'
+suite "$tools" "$@" || status=1
 wait $! || status=1
+wait $typing || status=1
+echo 'the portable wheel:'
+cat "$tools/portable.log"
 exit $status

@@ -1,14 +1,19 @@
-"""Adds the extension module and the server to the wheel.
+"""Adds the extension module and the server to the wheel, or makes the portable wheel.
 
 Both come from one build of the whole workspace. maturin would build the module's crate alone,
 with other features, and so compile its dependencies a second time.
 VICINAL_PROGRAM and VICINAL_MODULE name files that are built already.
+
+The portable wheel is made with VICINAL_PORTABLE=1, and on every system but Linux. It gets a table of
+the messages in proto/ instead.
 """
 
+import importlib
 import json
 import os
 import platform
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 from typing import Any
@@ -16,12 +21,32 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 _WORKSPACE = Path(__file__).resolve().parents[2]
+_IS_PORTABLE = os.environ.get("VICINAL_PORTABLE") == "1" or platform.system() != "Linux"
+# Authorities for Windows and macOS, HTTP/1.1, base64 by SIMD for vectors, and the ids of chunks.
+_PORTABLE_NEEDS = ["certifi", "h11>=0.16", "pybase64>=1.4", "xxhash>=3.2"]
 
 
-class NativeHook(BuildHookInterface[Any]):
+class WheelHook(BuildHookInterface[Any]):
+    def dependencies(self) -> list[str]:
+        return ["grpcio-tools>=1.60"] if _IS_PORTABLE else []
+
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         if version == "editable":
-            raise RuntimeError("an editable install would lack the compiled module; leave out -e")
+            raise RuntimeError("an editable install would lack the built files; leave out -e")
+        self._stage = tempfile.TemporaryDirectory()
+        add = self._add_portable if _IS_PORTABLE else self._add_compiled
+        add(self._stage.name, build_data)
+
+    def _add_portable(self, stage: str, build_data: dict[str, Any]) -> None:
+        version = self.metadata.version  # pyright: ignore[reportUnknownMemberType]
+        files = {"version.txt": version, "api.json": json.dumps(_api(stage))}
+        for name, text in files.items():
+            Path(stage, name).write_text(text, "ascii")
+            build_data["force_include"][str(Path(stage, name))] = f"vicinal/_portable/{name}"
+        build_data["dependencies"] += _PORTABLE_NEEDS
+        build_data["extra_metadata"][str(_WORKSPACE / "LICENSE")] = "licenses/LICENSE"
+
+    def _add_compiled(self, stage: str, build_data: dict[str, Any]) -> None:
         program, module = os.environ.get("VICINAL_PROGRAM"), os.environ.get("VICINAL_MODULE")
         if not (program and module):
             built = _compile()
@@ -29,8 +54,6 @@ class NativeHook(BuildHookInterface[Any]):
                 program or f"{built}/vicinal",
                 module or f"{built}/libvicinal_python.so",
             )
-        self._stage = tempfile.TemporaryDirectory()
-        stage = self._stage.name
         _output("strip", "--strip-unneeded", "-o", f"{stage}/module.so", module)
         glibc = _output("deploy/stage-program.sh", program, stage).strip().replace(".", "_")
         build_data["pure_python"] = False
@@ -44,6 +67,46 @@ class NativeHook(BuildHookInterface[Any]):
         self._stage.cleanup()
 
 
+def _api(stage: str) -> dict[str, dict[str, Any]]:
+    """Compiles proto/ into the table that `vicinal._portable.api` reads."""
+    protos = [f"vicinal/v1/{it.name}" for it in _WORKSPACE.glob("proto/vicinal/v1/*.proto")]
+    compiled = Path(stage, "descriptors")
+    _output(sys.executable, "-m", "grpc_tools.protoc", "-Iproto", f"-o{compiled}", *sorted(protos))
+    descriptors = importlib.import_module("google.protobuf.descriptor_pb2")
+    api: dict[str, dict[str, Any]] = {"methods": {}, "messages": {}, "enums": {}}
+
+    def add(scope: str, messages: Any, enums: Any) -> None:
+        for enum in enums:
+            api["enums"][f"{scope}.{enum.name}"] = [value.name for value in enum.value]
+        for message in messages:
+            name = f"{scope}.{message.name}"
+            maps = [f"{name}.{it.name}" for it in message.nested_type if it.options.map_entry]
+            fields = sorted(message.field, key=lambda field: field.number)
+            api["messages"][name] = [_field(field, maps) for field in fields]
+            add(name, message.nested_type, message.enum_type)
+
+    for file in descriptors.FileDescriptorSet.FromString(compiled.read_bytes()).file:
+        add(f".{file.package}", file.message_type, file.enum_type)
+        for service in file.service:
+            for it in service.method:
+                method = [it.input_type, it.output_type, it.server_streaming]
+                api["methods"][f"{service.name}/{it.name}"] = method
+    return api
+
+
+def _field(field: Any, maps: list[str]) -> list[object]:
+    """The members of `vicinal._portable.api.Field`."""
+    is_map = field.type_name in maps
+    return [
+        field.name,
+        field.json_name,
+        "map" if is_map else field.Type.Name(field.type).removeprefix("TYPE_").lower(),
+        field.type_name,
+        field.label == field.LABEL_REPEATED and not is_map,
+        field.oneof_index if field.HasField("oneof_index") else None,
+    ]
+
+
 def _compile() -> str:
     """Builds the workspace, and returns the folder of the results."""
     try:
@@ -52,7 +115,8 @@ def _compile() -> str:
     except (OSError, subprocess.CalledProcessError) as error:
         raise RuntimeError(
             "building from source needs Rust (rustup), g++, make, pkg-config, libhwloc-dev and "
-            "libudev-dev; install them, or install a built wheel"
+            "libudev-dev; install them, install a built wheel, or set VICINAL_PORTABLE=1 for the "
+            "client alone"
         ) from error
     _output("cargo", "build", "--profile", "dist", "--workspace", "--locked")
     return f"{metadata['target_directory']}/dist"

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import pickle
 import subprocess
 import sys
@@ -12,11 +13,19 @@ from pathlib import Path
 import numpy as np
 import pytest
 import trustme
+from wheels import grpc_address
 
 import vicinal
+from vicinal._wheel import IS_PORTABLE
+
+
+def use(db: vicinal.Database, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("VICINAL_ADDRESS", db.address)
+    monkeypatch.setenv("ADDRESS_OF_COMMANDS", grpc_address(db))
 
 
 def command(*arguments: str) -> str:
+    arguments += ("--address", os.environ["ADDRESS_OF_COMMANDS"])
     return subprocess.check_output([sys.executable, "-P", "-m", "vicinal", *arguments], text=True)
 
 
@@ -26,7 +35,7 @@ def new_key(*arguments: str) -> str:
 
 def test_credentials_decide_the_rights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with vicinal.local() as db:
-        monkeypatch.setenv("VICINAL_ADDRESS", db.address)
+        use(db, monkeypatch)
         monkeypatch.setenv("VICINAL_KEY", new_key("root", "--role", "admin"))
         vicinal.connect().create("a", vector=vicinal.Vector(1, "l2"))
         with pytest.raises(vicinal.Unauthenticated):
@@ -59,7 +68,7 @@ def rotated(name: str, overlap: str = "0") -> str:
 
 async def test_a_key_is_renewed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with vicinal.local() as db:
-        monkeypatch.setenv("VICINAL_ADDRESS", db.address)
+        use(db, monkeypatch)
         file = tmp_path / "root.key"
         command("keys", "create", "root", "--role=admin", f"--out={file}")
         monkeypatch.setenv("VICINAL_KEY_FILE", str(file))
@@ -88,7 +97,7 @@ async def test_a_key_is_renewed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 def test_an_export_goes_on_with_a_new_key(monkeypatch: pytest.MonkeyPatch) -> None:
     with vicinal.local() as db:
-        monkeypatch.setenv("VICINAL_ADDRESS", db.address)
+        use(db, monkeypatch)
         rows = db.create("a", vector=vicinal.Vector(1024, "l2"))
         rows.insert(np.ones((10_000, 1024), np.float32), ids=np.arange(10_000))
         monkeypatch.setenv("VICINAL_KEY", new_key("root", "--role", "admin"))
@@ -113,7 +122,7 @@ def test_an_export_goes_on_with_a_new_key(monkeypatch: pytest.MonkeyPatch) -> No
             list(fixed)
 
 
-def test_both_sides_check_certificates(tmp_path: Path) -> None:
+def test_both_sides_check_certificates(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     authority = trustme.CA()
     ca, server, client = tmp_path / "ca.pem", tmp_path / "server.pem", tmp_path / "client.pem"
     authority.cert_pem.write_to_path(ca)
@@ -125,7 +134,14 @@ def test_both_sides_check_certificates(tmp_path: Path) -> None:
         assert db.list() == []
         with pytest.raises(vicinal.Unavailable):
             vicinal.connect(db.address, ca=ca, retries=0).list()
-        with pytest.raises(vicinal.Unavailable, match="UnknownIssuer"):
+        unknown = "CERTIFICATE_VERIFY_FAILED" if IS_PORTABLE else "UnknownIssuer"
+        with pytest.raises(vicinal.Unavailable, match=unknown):
+            vicinal.connect(db.address, certificate=client)
+        with pytest.raises(vicinal.Unavailable, match="not valid for"):
+            vicinal.connect(db.address.replace("127.0.0.1", "localhost"), ca=ca, certificate=client)
+        with pytest.raises(vicinal.Unavailable, match=unknown):
             vicinal.connect(
                 db.address, ca=trustme.CA().cert_pem.bytes().decode(), certificate=client
             )
+        monkeypatch.setenv("SSL_CERT_FILE", str(ca))
+        assert vicinal.connect(db.address, certificate=client).list() == []

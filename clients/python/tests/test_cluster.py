@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from wheels import grpc_address
 
 import vicinal
 from vicinal.query import Diverse, Formula, Nearest, Recommend, Text
@@ -16,9 +17,10 @@ from vicinal.query import Diverse, Formula, Nearest, Recommend, Text
 NODE = {"cluster.address": "127.0.0.1:0", "search.profile_machine": False, "search.threads": 1}
 
 
-def cluster_command(node: vicinal.Database, *arguments: str) -> Any:
+def cluster_command(nodes: list[vicinal.LocalDatabase], *arguments: str) -> Any:
     command = [sys.executable, "-P", "-m", "vicinal", "cluster", *arguments]
-    return json.loads(subprocess.check_output([*command, "--json", "--address", node.address]))
+    addresses = ",".join(map(grpc_address, nodes))
+    return json.loads(subprocess.check_output([*command, "--json", "--address", addresses]))
 
 
 @pytest.fixture
@@ -27,8 +29,8 @@ def nodes(tmp_path: Path) -> Iterator[list[vicinal.LocalDatabase]]:
         first = stack.enter_context(vicinal.local(settings=NODE))
         started = [first]
         for token in (tmp_path / "second", tmp_path / "third"):
-            token.write_text(cluster_command(first, "invite")["token"])
-            joining = {"cluster.join": first.address, "cluster.token_file": token}
+            token.write_text(cluster_command([first], "invite")["token"])
+            joining = {"cluster.join": grpc_address(first), "cluster.token_file": token}
             started.append(stack.enter_context(vicinal.local(settings=NODE | joining)))
         yield started
 
@@ -83,7 +85,7 @@ def test_a_cluster_spreads_reads_and_outlives_its_leader(
     spec = points.describe()["spec"]
     assert (spec["replicas"], spec["readers"]) == (3, 1)
     db.apply("points", vector=vicinal.Vector(2, "l2"), replicas=3)
-    status = cluster_command(db, "status", "--wait", "whole", "--nodes", "3", "--timeout", "60s")
+    status = cluster_command(nodes, "status", "--wait", "whole", "--nodes", "3", "--timeout", "60s")
 
     answered_by = set()
     for row in range(30):
@@ -109,7 +111,7 @@ def test_a_cluster_spreads_reads_and_outlives_its_leader(
 def test_each_mode_tells_its_copies(nodes: list[vicinal.LocalDatabase]) -> None:
     db, vector = vicinal.connect([node.address for node in nodes]), vicinal.Vector(1, "l2")
     points = db.create("points", vector=vector, replication="sync", sync_wait_ms=20_000)
-    cluster_command(db, "status", "--wait", "whole", "--nodes", "3", "--timeout", "60s")
+    cluster_command(nodes, "status", "--wait", "whole", "--nodes", "3", "--timeout", "60s")
     assert points.insert([[1]], ids=[1]).copies == (3, 3, False)
     db.apply("points", vector=vector, replication="async")
     written = points.insert([[2], [3]], ids=[2, 3])

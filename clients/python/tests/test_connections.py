@@ -12,8 +12,10 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from wheels import compiled_only
 
 import vicinal
+from vicinal._wheel import IS_PORTABLE
 
 
 @contextlib.contextmanager
@@ -53,20 +55,27 @@ def test_texts_are_compressed_on_request(db: vicinal.Database, compress: bool) -
     ):
         far["texts"].insert({"id": [1], "vector": [[0]], "text": [text]})
         assert list(far["texts"].get([1], columns=["text"])["text"]) == [text]
-        assert [count < len(text) for count in traffic[0]] == [compress, compress]
+        # The HTTP port takes no compressed request.
+        expected = [compress and not IS_PORTABLE, compress]
+        assert [count < len(text) for count in traffic[0]] == expected
 
 
+@compiled_only("over HTTP/1.1, a connection is opened only when all others are busy")
 def test_all_connections_of_a_pool_get_calls(db: vicinal.Database) -> None:
     with proxy(db.address) as (address, traffic), vicinal.connect(address, connections=3) as far:
         for _ in range(60):
             far.list()
         assert [sent > 20 * 9 for sent, _ in traffic] == [True] * 3
+
+
+def test_wrong_options_of_connections_are_refused(db: vicinal.Database) -> None:
     with pytest.raises(vicinal.InvalidArgument, match="`connections`"):
         vicinal.connect(db.address, connections=0)
     with pytest.raises(vicinal.InvalidArgument, match="`keep_alive`"):
         vicinal.connect(db.address, keep_alive=0)
 
 
+@compiled_only("HTTP/1.1 has no shared streams")
 def test_small_calls_share_a_stream_unless_that_is_turned_off(db: vicinal.Database) -> None:
     db.create("points", vector=vicinal.Vector(1, "l2")).insert([[0], [5]], ids=[1, 2])
 
@@ -82,6 +91,7 @@ def test_small_calls_share_a_stream_unless_that_is_turned_off(db: vicinal.Databa
     assert bytes_received(False) - bytes_received(True) > 100 * 2 * 9
 
 
+@compiled_only("HTTP/1.1 has no pings")
 def test_an_idle_connection_sends_pings(db: vicinal.Database) -> None:
     with proxy(db.address) as (address, traffic), vicinal.connect(address, keep_alive=0.01) as far:
         far.list()

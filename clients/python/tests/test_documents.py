@@ -8,9 +8,10 @@ from pathlib import Path
 
 import cross_encoder
 import pytest
+from wheels import grpc_address
 
 import vicinal
-from vicinal import Database, Folder, InvalidArgument
+from vicinal import Database, Folder, InvalidArgument, _local
 from vicinal.onnx import Model, Reranker
 
 NAME = "Xenova/all-MiniLM-L6-v2"
@@ -79,14 +80,14 @@ def test_the_command_makes_the_same_rows(db: Database, folder: Path) -> None:
     (folder / "long.md").write_text(LONG)
     db.create("notes", Folder(folder))
     command = [
-        str(Path(sys.prefix, "bin", "vicinal")),
+        _local.program(),
         "import",
         "-c",
         "notes",
         "--json",
         str(folder),
     ]
-    counts = json.loads(subprocess.check_output([*command, "--address", db.address]))
+    counts = json.loads(subprocess.check_output([*command, "--address", grpc_address(db)]))
     assert (counts["unchanged"], counts["chunks"]) == (3, 0)
 
 

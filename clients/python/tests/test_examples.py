@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from jupyter_client.manager import run_kernel
+from wheels import compiled_only
 
 import vicinal
 
@@ -60,6 +61,7 @@ def test_both_clients_work_in_a_notebook() -> None:
             assert reply["status"] == "ok", reply
 
 
+@compiled_only("the portable one has no program and no libraries")
 def test_the_wheel_needs_only_numpy_and_brings_its_libraries() -> None:
     assert [need for need in metadata.requires("vicinal") or () if "extra" not in need] == [
         "numpy>=1.24"

@@ -55,6 +55,8 @@ def test_a_server_ends_with_its_last_handle(
     del db
     gc.collect()
     assert len(points) == 0
+    with pytest.raises(vicinal.InvalidArgument):
+        points.count("nonsense >")
     del points
     assert not os.path.exists(log)
     assert list(tmp_path.iterdir()) == []

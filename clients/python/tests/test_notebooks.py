@@ -12,6 +12,7 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 import pytest
+from wheels import grpc_address
 
 from vicinal import AlreadyExists, Collection, Database, InvalidArgument, Vector
 from vicinal._local import program
@@ -47,7 +48,7 @@ def columns_of(collection: Collection) -> list[tuple[Any, ...]]:
 )
 def test_types_are_those_of_the_import(db: Database, tmp_path: Path, data: object) -> None:
     FRAME.to_parquet(tmp_path / "a.parquet")
-    command = [program(), "import", "-A", db.address, "-c", "file", f"{tmp_path}/a.parquet"]
+    command = [program(), "import", "-A", grpc_address(db), "-c", "file", f"{tmp_path}/a.parquet"]
     subprocess.run(command, check=True, capture_output=True)
     with pytest.warns(UserWarning, match="is called `"):
         made = db.create("frame", data)

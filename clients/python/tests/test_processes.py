@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from wheels import compiled_only
 
 import vicinal
 from vicinal import Collection, Database, Vector
@@ -106,6 +107,7 @@ except KeyboardInterrupt:
         child.kill()
 
 
+@compiled_only("HTTP/1.1 has no pings")
 def test_an_idle_connection_answers_pings(silent: socket.socket) -> None:
     settings, ping = b"\0\0\0\4\0\0\0\0\0", b"\0\0\x08\6\0\0\0\0\0" + b"anybody?"
     with vicinal.connect(address_of(silent)), silent.accept()[0] as peer:

@@ -18,8 +18,8 @@ from ._data.pictures import Picture
 from ._data.rows import Hits, Pages, Rows
 from ._data.words import Highlight, Word
 from ._local import LocalDatabase, local
-from ._native import VERSION as _VERSION
 from ._trace import trace
+from ._wheel import version as _version
 from .errors import (
     AlreadyExists,
     Cancelled,
@@ -50,7 +50,7 @@ from .types import (
     Written,
 )
 
-__version__: str = _VERSION
+__version__: str = _version
 __all__ = [
     "AlreadyExists",
     "AsyncCollection",

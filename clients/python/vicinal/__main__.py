@@ -4,6 +4,10 @@ import os
 import sys
 
 from ._local import program
+from .errors import Unavailable
 
 if __name__ == "__main__":
-    os.execv(program(), ["vicinal", *sys.argv[1:]])
+    try:
+        os.execv(program(), ["vicinal", *sys.argv[1:]])
+    except Unavailable as error:
+        sys.exit(f"error: {error}")

@@ -259,6 +259,8 @@ def connect(
 ) -> Database:
     """Connects to `host:port` or `https://host:port`, by default VICINAL_ADDRESS or 127.0.0.1:7878.
 
+    The portable wheel takes the HTTP port instead, by default 7879.
+
     key, or user and password: the credentials. The key may be a function that gives the current one.
     ca, certificate, certificate_key: PEM files or texts for TLS.
     allow_plaintext: send credentials to another machine even without TLS.

@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-import itertools
 import os
-import threading
 import time
-import weakref
-from collections.abc import Awaitable, Callable, Generator
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+from collections.abc import Awaitable, Generator
+from typing import Any, Generic, Self, TypeVar
 
-from ._native import Bell, Call, Connection, KeyLine, connect
+from ._calls import Call, Connection
 from ._settings import Settings
 from ._trace import current_traceparent
 from ._warning import warn
+from ._wheel import connect, start_on_loop
 from .errors import InvalidArgument
 from .types import Message
-
-if TYPE_CHECKING:
-    import asyncio
 
 T = TypeVar("T")
 
@@ -55,7 +50,7 @@ class Channel:
         if self._is_closed:
             raise InvalidArgument("the connection was closed; connect again")
         if self._connection is None or self._process != os.getpid():
-            self._connection = await self.finish(_connect(self.settings))
+            self._connection = await self.finish(connect(self.settings))
             self._process = os.getpid()
             for address in self._connection.left_out():
                 reason = "it belongs to another cluster than the other addresses"
@@ -99,13 +94,7 @@ class AsyncChannel(Channel):
     def start(self, call: Call[T]) -> Started[T]:
         import asyncio
 
-        loop = asyncio.get_running_loop()
-        listener = _listeners.get(loop)
-        if listener is None:
-            listener = _listeners[loop] = _Listener(loop)
-        done: asyncio.Future[None] = loop.create_future()
-        listener.start(call, done)
-        return Started(call, done)
+        return Started(call, start_on_loop(call, asyncio.get_running_loop()))
 
 
 class Started(Generic[T]):
@@ -124,52 +113,3 @@ class Started(Generic[T]):
 
     def cancel(self) -> None:
         self._call.cancel()
-
-
-class _Listener:
-    """Wakes the tasks of one loop when their calls are done."""
-
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._bell = Bell()
-        self._tokens = itertools.count()
-        self._waiting: dict[int, asyncio.Future[None]] = {}
-        loop.add_reader(self._bell.fileno(), self._wake)
-
-    def start(self, call: Call[object], done: asyncio.Future[None]) -> None:
-        token = next(self._tokens)
-        self._waiting[token] = done
-        call.start(self._bell, token)
-
-    def _wake(self) -> None:
-        for token in self._bell.collect():
-            done = self._waiting.pop(token)
-            if not done.cancelled():
-                done.set_result(None)
-
-
-def _connect(settings: Settings) -> Call[Connection]:
-    if not callable(settings.key):
-        return connect(settings)
-    line = KeyLine()
-    call = connect(settings._replace(key=None), line)
-    threading.Thread(
-        target=_give_keys, args=(line, settings.key), name="vicinal-key", daemon=True
-    ).start()
-    return call
-
-
-def _give_keys(line: KeyLine, fetch: Callable[[], object]) -> None:
-    """Calls the function whenever the connection asks, until the connection is gone."""
-    while os.read(line.fileno(), 1):
-        try:
-            key = fetch()
-            if isinstance(key, str):
-                line.give(key)
-            else:
-                line.fail(f"the function must return a str, not {type(key).__name__}")
-        except Exception as error:  # noqa: BLE001 - the call that waits for the key reports it
-            line.fail(f"{type(error).__name__}: {error}")
-
-
-# A loop holds its listener as a reader, so the entry goes away when the loop is closed.
-_listeners: weakref.WeakValueDictionary[object, _Listener] = weakref.WeakValueDictionary()

@@ -5,6 +5,7 @@ The kernel's parent-death signal would not do, since it fires when the starting 
 """
 
 import os
+import select
 import shutil
 import signal
 import subprocess
@@ -16,13 +17,17 @@ _STOP_S = 60
 
 def main() -> int:
     owner, folder, *command = sys.argv[1:]
-    signals = {signal.SIGTERM, signal.SIGCHLD}
+    # macOS lacks `sigtimedwait`, so the signals are read from a pipe.
+    signals, writer = os.pipe()
+    os.set_blocking(writer, False)
+    signal.set_wakeup_fd(writer)
+    for number in (signal.SIGTERM, signal.SIGCHLD):
+        signal.signal(number, lambda _number, _frame: None)
     try:
         server = subprocess.Popen(command)
-        signal.pthread_sigmask(signal.SIG_BLOCK, signals)
         while server.poll() is None and os.getppid() == int(owner):
-            received = signal.sigtimedwait(signals, _POLL_S)
-            if received and received.si_signo == signal.SIGTERM:
+            has_signal = select.select([signals], [], [], _POLL_S)[0]
+            if has_signal and os.read(signals, 1)[0] == signal.SIGTERM:
                 break
         server.terminate()
         try:

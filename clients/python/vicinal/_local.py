@@ -14,6 +14,7 @@ from typing import BinaryIO, Self, Unpack
 from ._blocking import Database
 from ._channel import Channel
 from ._settings import resolve
+from ._wheel import IS_PORTABLE
 from .errors import InvalidArgument, Unavailable
 from .types import ConnectOptions, FilePath
 
@@ -25,7 +26,13 @@ _SETTINGS: dict[str, object] = {
     "storage.disk_reserve_bytes": 64 << 20,
 }
 _POLL_S = 0.01
-_ADDRESS = rb" serves (\S+) "
+_ADDRESS = rb" serves \S+ \(gRPC\) and (\S+) " if IS_PORTABLE else rb" serves (\S+) "
+_NO_SERVER = (
+    "this wheel has only the client. Run `vicinal serve` in a container, under WSL or on a Linux "
+    "machine, as docs/installing.md describes, and connect to its HTTP port: "
+    'vicinal.connect("127.0.0.1:7879"). On Linux and macOS, `vicinal.local()` can start a program '
+    "`vicinal` that is on the PATH or named in VICINAL_PROGRAM"
+)
 
 
 class _Server:
@@ -114,7 +121,8 @@ class _Servers:
 
     def __init__(self) -> None:
         self.forget()
-        os.register_at_fork(after_in_child=self.forget)
+        if hasattr(os, "register_at_fork"):
+            os.register_at_fork(after_in_child=self.forget)
 
     def forget(self) -> None:
         # The collector may release a server while this thread holds the lock.
@@ -218,6 +226,8 @@ def program() -> str:
     import shutil
     from importlib import metadata
 
+    if sys.platform == "win32":
+        raise Unavailable(_NO_SERVER)
     if chosen := os.environ.get("VICINAL_PROGRAM"):
         candidates = [chosen]
     else:
@@ -230,6 +240,8 @@ def program() -> str:
     for candidate in candidates:
         if found := shutil.which(candidate):
             return os.path.realpath(found)
+    if IS_PORTABLE and not chosen:
+        raise Unavailable(_NO_SERVER)
     raise Unavailable(f"cannot find the program `{candidates[-1]}`; name it in VICINAL_PROGRAM")
 
 

@@ -6,8 +6,11 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, get_args
 
 from ._names import check_keywords
+from ._wheel import IS_PORTABLE
 from .errors import InvalidArgument
 from .types import Balance, ConnectOptions, Consistency, FilePath
+
+_ADDRESS = "127.0.0.1:7879" if IS_PORTABLE else "127.0.0.1:7878"
 
 # A gRPC timeout has eight digits.
 _TIMEOUT_S_MAX = 99_999_999
@@ -100,7 +103,7 @@ def resolve(
         if not address:
             raise InvalidArgument("the list of addresses is empty; give at least one")
         address = ",".join(address)
-    address = address or variable("ADDRESS") or "127.0.0.1:7878"
+    address = address or variable("ADDRESS") or _ADDRESS
     return Settings(
         # The address of a local server keeps it running, so it must stay the same object.
         address=address if address == address.strip() else address.strip(),

@@ -55,7 +55,7 @@ class _Graph:
             runtime = library("onnxruntime")
             options = runtime.SessionOptions()
             # The runtime would count the machine's cores, also those that this process may not use.
-            cores = len(os.sched_getaffinity(0))
+            cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else 0
             options.intra_op_num_threads = self._arguments["threads"] or cores
             options.add_session_config_entry("session.intra_op.allow_spinning", "0")
             self._sessions[os.getpid()] = runtime.InferenceSession(

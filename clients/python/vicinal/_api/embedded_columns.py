@@ -22,7 +22,7 @@ from .._data.sparse import is_sparse
 from .._data.tables import Table
 from .._data.words import query_text
 from .._names import listed
-from .._native import column_name
+from .._wheel import column_name
 from ..errors import InvalidArgument
 from ..types import Metric, Names
 from .handles import Remote

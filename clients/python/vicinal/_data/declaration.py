@@ -8,8 +8,8 @@ from types import NoneType, UnionType
 from typing import Any, Literal, TypedDict
 
 from .._names import check_keywords, listed
-from .._native import column_name
 from .._warning import warn
+from .._wheel import column_name
 from ..errors import InvalidArgument
 from ..types import Element, Message, Metric, Names, Replication, TextColumns, Tier
 from .languages import language_name

@@ -6,7 +6,7 @@ import codecs
 import os
 from typing import NamedTuple
 
-from .._native import chunks as cut
+from .._wheel import chunks as cut
 from ..errors import InvalidArgument, NotFound
 from ..onnx import Model
 from ..types import FilePath

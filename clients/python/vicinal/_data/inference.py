@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable
 from typing import Any, Literal
 
 from .._lazy import np
-from .._native import column_name
 from .._warning import warn
+from .._wheel import column_name
 from ..errors import InvalidArgument
 from ..types import Element, Metric
 from .declaration import (

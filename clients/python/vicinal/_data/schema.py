@@ -1,7 +1,7 @@
 """A collection's columns, as the server describes them."""
 
 from .._names import suggestion
-from .._native import column_name
+from .._wheel import column_name
 from ..errors import InvalidArgument
 from ..types import Message
 

@@ -1,0 +1,90 @@
+"""Failed attempts, and what the answers of the HTTP port say about them."""
+
+import base64
+import json
+import re
+from collections.abc import Mapping
+
+from .. import errors
+from ..types import Message
+
+# In the order of gRPC's numbers.
+_CODES = (
+    *("ok", "canceled", "unknown", "invalid_argument", "deadline_exceeded", "not_found"),
+    *("already_exists", "permission_denied", "resource_exhausted", "failed_precondition"),
+    *("aborted", "out_of_range", "unimplemented", "internal", "unavailable", "data_loss"),
+    "unauthenticated",
+)
+_PROXY_CODES = {
+    401: "unauthenticated",
+    403: "permission_denied",
+    404: "unimplemented",
+    **dict.fromkeys([413, 429], "resource_exhausted"),
+    **dict.fromkeys([502, 503, 504], "unavailable"),
+}
+# A server's refusal has one of these unless nothing was changed.
+_DOUBT = re.compile("may still happen|the write is applied|and was applied in|may have their part")
+
+
+class Failure(Exception):
+    """The end of one attempt. `is_refusal` says that the text is a server's."""
+
+    def __init__(
+        self, code: str, text: str, *, is_refusal: bool = False, may_be_applied: bool = False
+    ) -> None:
+        super().__init__(text)
+        self.code, self.text = code, text
+        self.is_refusal, self.may_be_applied = is_refusal, may_be_applied
+        self.retry_after: float | None = None
+        self.earliest_us: int | None = None
+        self.headers: Mapping[str, str] = {}
+
+    def add_doubt(self) -> None:
+        if not _DOUBT.search(self.text):
+            self.text += "; an attempt of this write may have been applied"
+
+    def error(self) -> errors.Error:
+        number = _CODES.index(self.code if self.code in _CODES else "unknown")
+        return errors.from_code(number, self.text, self.retry_after, self.earliest_us)
+
+
+def parse(address: str, status: int, headers: Mapping[str, str], body: bytes) -> Message:
+    """Returns an answer or a line of one, or raises the failure that it tells of."""
+    try:
+        found: Message = {**json.loads(body)}
+        if status == 200 and not isinstance(found.get("error"), dict):
+            return found
+        failure = _refusal(found["error"] if status == 200 else found)
+    except (ValueError, TypeError, LookupError):
+        said = " ".join(body[:200].decode(errors="replace").split())
+        text = f"{address} answered {status}, but not as Vicinal does: {said}"
+        if 300 <= status < 400:
+            text = f"{address} redirects to {headers.get('location')}; give the final address"
+        code = _PROXY_CODES.get(status, "unknown")
+        failure = Failure(code, text, may_be_applied=not 300 <= status < 500)
+        if headers.get("retry-after", "").isdecimal() and status in (429, 503):
+            failure.retry_after = float(headers["retry-after"])
+    failure.headers = headers
+    raise failure
+
+
+def _refusal(found: Message) -> Failure:
+    text = found["message"] or found["code"]
+    is_in_doubt = bool(_DOUBT.search(text))
+    failure = Failure(found["code"], text, is_refusal=True, may_be_applied=is_in_doubt)
+    if "earliest_us" in found:
+        failure.earliest_us = int(found["earliest_us"])
+    for detail in found["details"]:
+        # The header `Retry-After` has only whole seconds.
+        if detail["type"] == "google.rpc.RetryInfo":
+            failure.retry_after = _seconds(base64.b64decode(detail["value"] + "==")[2:])
+    return failure
+
+
+def _seconds(duration: bytes) -> float:
+    """Reads protobuf's Duration: the tag 8 with seconds and the tag 16 with nanoseconds, as varints."""
+    total = 0.0
+    for tag, digits in re.findall(rb"([\x08\x10])([\x80-\xff]*[\0-\x7f])", duration):
+        number = sum((digit & 127) << 7 * place for place, digit in enumerate(digits))
+        total += number if tag == b"\x08" else number / 1e9
+    return total
