@@ -21,7 +21,7 @@ pub struct Browsers {
 }
 
 /// Where a request comes from.
-pub(crate) enum Sender {
+pub enum Sender {
     /// A program, or a page of this server.
     Own,
     /// A page of `http.origins`. It brings its own credentials: the console's cookie does not count.
@@ -63,7 +63,11 @@ impl Browsers {
         )))
     }
 
-    pub(crate) fn sender(&self, headers: &HeaderMap) -> Result<Sender> {
+    /// Finds out where a request comes from.
+    ///
+    /// # Errors
+    /// `Denied` for a page of any other origin.
+    pub fn sender(&self, headers: &HeaderMap) -> Result<Sender> {
         let site = headers.get(FETCH_SITE).map(HeaderValue::as_bytes);
         let Some(origin) = headers.get(header::ORIGIN) else {
             return match site {
@@ -96,7 +100,7 @@ impl Browsers {
 
 impl Sender {
     /// Lets the page read the answer.
-    pub(crate) fn allow(&self, headers: &mut HeaderMap) {
+    pub fn allow(&self, headers: &mut HeaderMap) {
         if let Self::Listed(origin) = self {
             let shown = HeaderValue::from_static("retry-after, x-request-id");
             headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
@@ -106,7 +110,7 @@ impl Sender {
 }
 
 /// Answers a browser that asks whether it may send a request.
-pub(crate) fn preflight(asked: &HeaderMap) -> Response {
+pub fn preflight(asked: &HeaderMap) -> Response {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NO_CONTENT;
     let headers = response.headers_mut();

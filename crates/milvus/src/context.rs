@@ -3,16 +3,21 @@
 use crate::failure::{Code, Failure, Outcome};
 use crate::names;
 use crate::notes::{self, DatabaseNotes};
-use crate::pairs;
 use crate::timestamps::Timestamps;
 use crate::view::{View, Views};
+use crate::{pairs, stand_ins};
+use std::borrow::Cow;
 use std::sync::Arc;
 use vicinal_service::{Collection, Database, Native};
+use vicinal_types::limits::{ID_BYTES_MAX, NAME_BYTES_MAX};
 use vicinal_types::{Clock, Error, ErrorKind};
 
 pub(crate) const DEFAULT_DATABASE: &str = "default";
 
 const QUOTA_EXCEEDED: Code = Code::Other(9);
+
+/// Releases below this feature level know no stand-ins.
+const STAND_INS_LEVEL: u32 = 16;
 
 /// What the requests of a node share.
 pub(crate) struct Shared {
@@ -37,10 +42,45 @@ impl Context {
         given.find(|name| !name.is_empty()).unwrap_or(DEFAULT_DATABASE)
     }
 
+    /// Our name for that database.
+    pub(crate) fn our_database<'a>(&'a self, db_name: &'a str) -> Cow<'a, str> {
+        stand_ins::name(self.database(db_name))
+    }
+
+    /// The database of a collection, as clients know it.
+    pub(crate) fn database_of(&self, view: &View) -> Outcome<String> {
+        let notes =
+            notes::decode::<DatabaseNotes>(self.find_database(view.database())?.notes.bytes())?;
+        Ok(notes.and_then(|notes| notes.long_name).unwrap_or_else(|| view.database().to_owned()))
+    }
+
+    /// The aliases of a collection, as clients know them.
+    pub(crate) fn aliases_of(&self, view: &View) -> Vec<String> {
+        let ours = self.native.aliases_of(&view.collection);
+        ours.iter().map(|alias| stand_ins::whole_name(&view.notes.long_names, alias)).collect()
+    }
+
+    /// A new name, if notes have to keep it.
+    pub(crate) fn long_name(&self, name: &str) -> Outcome<Option<String>> {
+        stand_ins::is_long_name(name)
+            .then(|| self.check_stand_ins().map(|()| name.to_owned()))
+            .transpose()
+    }
+
+    /// Refuses a long name or key while an earlier release may have to read it.
+    pub(crate) fn check_stand_ins(&self) -> Outcome<()> {
+        match self.native.service().engine().level().in_force {
+            STAND_INS_LEVEL.. => Ok(()),
+            level => Err(Failure::invalid(format!(
+                "names above {NAME_BYTES_MAX} bytes and keys above {ID_BYTES_MAX} need feature level {STAND_INS_LEVEL}, and {level} is in force; finish the upgrade"
+            ))),
+        }
+    }
+
     /// Finds a database in this node's catalogue.
     pub(crate) fn find_database(&self, db_name: &str) -> Outcome<Arc<Database>> {
         let name = self.database(db_name);
-        match self.native.database(name) {
+        match self.native.database(&stand_ins::name(name)) {
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Invalid) => {
                 let reason = format!("database not found[database={name}]");
                 Err(Failure::new(Code::DatabaseMissing, reason))
@@ -51,7 +91,7 @@ impl Context {
 
     /// Finds a collection by name or alias. Only a fresh catalogue says that there is none.
     pub(crate) async fn view(&self, db_name: &str, name: &str) -> Outcome<Arc<View>> {
-        match self.native.find(self.database(db_name), name).await {
+        match self.native.find(&self.our_database(db_name), &stand_ins::name(name)).await {
             Ok(collection) => self.view_of(collection),
             Err(error) => Err(self.missing(db_name, name, error)),
         }
@@ -109,7 +149,7 @@ impl Context {
 
     /// Finds a collection in the catalogue as this node has it now.
     pub(crate) fn local_view(&self, db_name: &str, name: &str) -> Outcome<Arc<View>> {
-        match self.native.collection(self.database(db_name), name) {
+        match self.native.collection(&self.our_database(db_name), &stand_ins::name(name)) {
             Ok(collection) => self.view_of(collection),
             Err(error) => Err(self.missing(db_name, name, error)),
         }

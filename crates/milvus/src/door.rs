@@ -6,6 +6,7 @@ pub use codec::Undecoded;
 
 use crate::context::{Context, Shared};
 use crate::failure::Failure;
+use crate::rest::RestCall;
 use crate::table::{self, Method, Reply};
 use crate::tiers::{Tier, tier_of};
 use base64::Engine as _;
@@ -47,11 +48,12 @@ static SHAPES: LazyLock<Shapes> = LazyLock::new(|| {
 });
 
 /// Answers the service `milvus.proto.milvus.MilvusService`.
+#[derive(Clone)]
 pub struct MilvusDoor {
     service: Arc<Service>,
     shared: Arc<Shared>,
     /// By the number of their RPC.
-    methods: Vec<Option<Method>>,
+    methods: Arc<[Option<Method>]>,
 }
 
 /// A method with all that it needs but the request.
@@ -70,7 +72,7 @@ impl MilvusDoor {
             timestamps: Default::default(),
             views: Default::default(),
         };
-        Self { service, shared: Arc::new(shared), methods: table::methods() }
+        Self { service, shared: Arc::new(shared), methods: table::methods().into() }
     }
 
     /// The most bytes that a request may have.
@@ -85,6 +87,19 @@ impl MilvusDoor {
             header.set_sensitive(true);
             headers.insert(AUTHORIZATION, header);
         }
+    }
+
+    /// Like [`answer`](Self::answer), for a call of the REST API whose body has arrived.
+    pub fn answer_rest(
+        &self,
+        asked: RestCall,
+        call: Call,
+        body: Bytes,
+    ) -> Boxed<'static, http::Response<String>> {
+        let native = Native::new(Arc::clone(&self.service), call);
+        let context =
+            Context { native, shared: Arc::clone(&self.shared), header_database: String::new() };
+        Box::pin(asked.answer(context, body))
     }
 
     /// Answers a request that the gate has let in. A failure within an OK reply leaves its true

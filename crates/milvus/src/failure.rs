@@ -48,11 +48,13 @@ pub(crate) struct Failure {
     reason: String,
     /// The kind of our error that it came from, with that kind's code.
     cause: Option<(ErrorKind, tonic::Code)>,
+    /// The old code, where it does not follow from the new one.
+    old: Option<ErrorCode>,
 }
 
 impl Failure {
     pub(crate) fn new(code: Code, reason: impl Into<String>) -> Self {
-        Self { code, reason: reason.into(), cause: None }
+        Self { code, reason: reason.into(), cause: None, old: None }
     }
 
     pub(crate) fn invalid(what: impl Display) -> Self {
@@ -77,6 +79,10 @@ impl Failure {
 
     pub(crate) fn reworded(self, reword: impl FnOnce(&str) -> String) -> Self {
         Self { reason: reword(&self.reason), ..self }
+    }
+
+    pub(crate) fn with_old_code(self, old: ErrorCode) -> Self {
+        Self { old: Some(old), ..self }
     }
 
     /// The same failure, which no client repeats. They decide by the code.
@@ -122,7 +128,7 @@ impl Failure {
         };
         let (reason, retriable) = (shortened(&self.reason, REASON_BYTES_MAX), self.is_retriable());
         Some(common::Status {
-            error_code: old.into(),
+            error_code: self.old.unwrap_or(old).into(),
             code,
             retriable,
             detail: reason.clone(),

@@ -15,6 +15,8 @@ mod comparison;
 mod fields;
 mod functions;
 mod grammar;
+mod matches;
+mod missing;
 mod moments;
 mod templates;
 mod terms;
@@ -28,6 +30,7 @@ use crate::failure::{Failure, Outcome};
 use crate::proto::schema::TemplateValue;
 use crate::view::View;
 use crate::zone::Zone;
+use missing::Nested;
 use std::collections::HashMap;
 use std::sync::Arc;
 use terms::{Constant, Node};
@@ -59,9 +62,12 @@ const LIST_DEPTH_MAX: usize = 16;
 const SHOWN_CHARS_MAX: usize = 512;
 
 /// A filter that fits its collection.
+#[derive(Clone)]
 pub(crate) struct Condition {
     root: Option<Node>,
     within: Option<v1::Expression>,
+    /// None if there is no root.
+    nested: Option<Nested>,
 }
 
 /// What the names in a text mean.
@@ -94,7 +100,11 @@ pub(crate) fn parse(
     } else {
         grammar::parse(Scope { view, templates, zone }, text).map(Some)
     };
-    Ok(Condition { root: root.map_err(|fault| fault.failure(text))?, within: None })
+    let mut root = root.map_err(|fault| fault.failure(text))?;
+    if let Some(root) = &mut root {
+        fields::reach_long_keys(view, root);
+    }
+    Ok(Condition { nested: root.as_ref().map(|_| Nested::of(view)), root, within: None })
 }
 
 /// Translates a filter of Milvus into one of ours, for a collection as Milvus' clients see it. None
@@ -117,7 +127,7 @@ impl Condition {
         self.root.is_none()
     }
 
-    /// The keys as they were written, if it is nothing but `pk in […]` or `pk == …`.
+    /// The ids of its keys, in their order, if it is nothing but `pk in […]` or `pk == …`.
     pub(crate) fn keys(&self, view: &View) -> Option<v1::Ids> {
         let (None, Some(Node::Call { operator, operands, .. })) = (&self.within, &self.root) else {
             return None;
@@ -150,10 +160,21 @@ impl Condition {
         Self { within: tree::both(self.within, more), ..self }
     }
 
+    /// The filters for its rows in which a column is null, and for its others.
+    pub(crate) fn split_by_null(self, column: &str) -> [Option<v1::Filter>; 2] {
+        let column = tree::leaf(v1::expression::Kind::Column(column.to_owned()));
+        let is_null = tree::call(Operator::IsNull, vec![column]);
+        [is_null.clone(), tree::call(Operator::Not, vec![is_null])]
+            .map(|test| self.clone().within(Some(test)).into_filter())
+    }
+
     /// The filter of a request, or none for all rows.
     pub(crate) fn into_filter(self) -> Option<v1::Filter> {
         let mut parameters = HashMap::new();
-        let own = self.root.map(|root| tree::expression(root, &mut parameters));
+        let own = self
+            .root
+            .zip(self.nested)
+            .map(|(root, nested)| nested.settle(tree::expression(root, &mut parameters)));
         let form = Some(v1::filter::Form::Tree(tree::both(self.within, own)?));
         Some(v1::Filter { form, parameters: parameters.into_iter().collect() })
     }

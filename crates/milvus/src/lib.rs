@@ -30,7 +30,9 @@ mod notes;
 mod pairs;
 pub mod proto;
 mod reads;
+mod rest;
 mod snapshots;
+mod stand_ins;
 mod table;
 mod tiers;
 mod timestamps;
@@ -41,4 +43,5 @@ mod zone;
 
 pub use door::{MilvusDoor, Undecoded};
 pub use filter::translate_filter;
+pub use rest::{RestCall, rest_refusal};
 pub use tiers::{Tier, rpcs, tier_of};

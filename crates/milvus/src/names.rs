@@ -2,7 +2,7 @@
 
 use crate::failure::{Code, Failure, Outcome};
 
-/// Bytes of any name. Collections, aliases and databases also have our own, lower limit.
+/// Bytes of any name.
 const NAME_BYTES_MAX: usize = 255;
 
 /// Milvus' codes for the wrong name of a database and of a field.

@@ -2,7 +2,7 @@
 
 mod format;
 
-pub(crate) use format::{DatabaseNotes, Index, Notes, Partition, Restore, decode, encode};
+pub(crate) use format::{DatabaseNotes, Index, Notes, Partition, Restore, decode};
 
 use crate::pairs;
 use crate::proto::schema::FieldSchema;
@@ -11,6 +11,8 @@ use vicinal_types::{Schema, limits};
 /// The hidden columns. No field can have such a name.
 pub(crate) const DYNAMIC_COLUMN: &str = "milvus.dynamic";
 pub(crate) const PARTITION_COLUMN: &str = "milvus.partition";
+/// It has the keys that are too long for an id, and null for the others.
+pub(crate) const KEY_COLUMN: &str = "milvus.key";
 /// A number follows, since each new age has a new column.
 pub(crate) const EXPIRY_COLUMN: &str = "milvus.expires.";
 
@@ -21,6 +23,9 @@ pub(crate) const FIRST_FIELD_ID: i64 = 100;
 
 /// The property with the age at which rows expire.
 pub(crate) const TTL_SECONDS: &str = "collection.ttl.seconds";
+
+/// The property that lets rows bring their own keys, although keys are automatic.
+pub(crate) const OWN_KEYS: &str = "allow_insert_auto_id";
 
 /// The column of a field, which has the field's name where a column may. The output of a function
 /// has none.

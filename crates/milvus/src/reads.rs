@@ -10,6 +10,7 @@ mod iterator;
 mod options;
 mod outputs;
 mod query;
+mod questions;
 mod ranker;
 mod rows;
 mod search;
@@ -19,3 +20,4 @@ mod walk;
 
 pub(crate) use query::query;
 pub(crate) use search::{hybrid_search, search};
+pub(crate) use sub_search::searched_field;

@@ -14,7 +14,7 @@ use crate::proto::milvus::{
     RestoreSnapshotState, SnapshotSummary,
 };
 use crate::view::View;
-use crate::{names, timestamps};
+use crate::{names, stand_ins, timestamps};
 use tokio_stream::StreamExt as _;
 use vicinal_api::v1;
 use vicinal_service::{Answers, NotesChange};
@@ -88,6 +88,8 @@ pub(crate) async fn describe(
     let stored = cx.native.snapshot_notes(found.id.clone()).await?;
     let notes =
         stored.first().map(|notes| notes::decode::<Notes>(notes.bytes())).transpose()?.flatten();
+    let long_names = notes.as_ref().map_or(&[][..], |notes| &notes.long_names);
+    let collection_name = stand_ins::whole_name(long_names, &found.collection);
     Ok(DescribeSnapshotResponse {
         status: None,
         partition_names: notes
@@ -95,7 +97,7 @@ pub(crate) async fn describe(
         create_ts: timestamps::of_unix_ms(found.created_ms).cast_signed(),
         name: found.name,
         description: found.description,
-        collection_name: found.collection,
+        collection_name,
         s3_location: found.id,
     })
 }
@@ -106,13 +108,14 @@ pub(crate) async fn restore(
 ) -> Outcome<RestoreSnapshotResponse> {
     let (target, start_ms) = (&request.target_collection_name, cx.unix_micros() / 1_000);
     names::check_collection(target)?;
+    let long_name = cx.long_name(target)?;
     let found = find(cx, &request.db_name, &request.collection_name, &request.name).await?;
     let wanted = v1::RestoreSnapshotRequest {
         store: String::new(),
         snapshot: found.id,
         collection: found.collection,
         into_database: cx.find_database(&request.target_db_name)?.name.clone(),
-        into_collection: target.clone(),
+        into_collection: stand_ins::name(target).into_owned(),
         ..Default::default()
     };
     let restoring =
@@ -129,7 +132,8 @@ pub(crate) async fn restore(
     // As in Milvus, it has its indexes and is not loaded.
     notes.partitions.iter_mut().for_each(|partition| partition.is_loaded = false);
     notes.is_loaded_whole = false;
-    cx.native.set_notes(NotesChange::new(&view.collection, notes::encode(&notes))).await?;
+    notes.long_names = Vec::from_iter(long_name);
+    cx.native.set_notes(NotesChange::new(&view.collection, notes.stored())).await?;
     Ok(RestoreSnapshotResponse { status: None, job_id: view.id() })
 }
 
@@ -141,8 +145,7 @@ pub(crate) async fn restore_state(
     let databases = cx.native.databases();
     let mut all = databases.iter().flat_map(|database| cx.native.collections(&database.name));
     let found = all.find(|collection| i64::from(collection.id.0) == request.job_id);
-    let info =
-        found.map(|collection| cx.view_of(collection)).transpose()?.and_then(|view| job(&view));
+    let info = found.map(|collection| job(cx, &*cx.view_of(collection)?)).transpose()?.flatten();
     let missing = || Failure::invalid(format!("restore job not found: {}", request.job_id));
     Ok(GetRestoreSnapshotStateResponse { status: None, info: Some(info.ok_or_else(missing)?) })
 }
@@ -154,28 +157,28 @@ pub(crate) async fn restore_jobs(
     cx.native.try_to_catch_up().await?;
     let mut jobs = Vec::new();
     for collection in cx.native.collections(&cx.find_database(&request.db_name)?.name) {
-        if ["", &collection.spec.name].contains(&request.collection_name.as_str()) {
-            jobs.extend(job(&*cx.view_of(collection)?));
+        if ["", &collection.spec.name].contains(&&*stand_ins::name(&request.collection_name)) {
+            jobs.extend(job(cx, &*cx.view_of(collection)?)?);
         }
     }
     Ok(ListRestoreSnapshotJobsResponse { status: None, jobs })
 }
 
 /// The restore that made a collection. Notes that came with a later snapshot name another number.
-fn job(view: &View) -> Option<RestoreSnapshotInfo> {
-    let restore =
-        view.notes.restore.as_ref().filter(|restore| restore.collection_id == view.id())?;
-    Some(RestoreSnapshotInfo {
+fn job(cx: &Context, view: &View) -> Outcome<Option<RestoreSnapshotInfo>> {
+    let restore = view.notes.restore.as_ref().filter(|restore| restore.collection_id == view.id());
+    let db_name = cx.database_of(view)?;
+    Ok(restore.map(|restore| RestoreSnapshotInfo {
         job_id: view.id(),
         snapshot_name: restore.snapshot.clone(),
-        db_name: view.database().to_owned(),
-        collection_name: view.name().to_owned(),
+        db_name,
+        collection_name: view.whole_name(),
         state: RestoreSnapshotState::RestoreSnapshotCompleted.into(),
         progress: 100,
         reason: String::new(),
         start_time: restore.start_ms,
         time_cost: restore.took_ms,
-    })
+    }))
 }
 
 async fn find(cx: &Context, db_name: &str, collection: &str, name: &str) -> Outcome<Named> {
@@ -200,11 +203,11 @@ async fn named(cx: &Context, db_name: &str, collection: &str) -> Outcome<Vec<Nam
     };
     let own =
         view.as_ref().and_then(|view| view.as_ref().ok()).map_or(collection, |view| view.name());
+    let (database, own) = (cx.our_database(db_name), stand_ins::name(own));
     let read = |snapshot: v1::Snapshot| {
         let (name, description) = snapshot.label.strip_prefix(LABEL_START)?.split_once(':')?;
         let [stored] = &snapshot.collections[..] else { return None };
-        let is_asked =
-            stored.database == cx.database(db_name) && (own.is_empty() || stored.collection == own);
+        let is_asked = stored.database == database && (own.is_empty() || stored.collection == own);
         is_asked.then(|| Named {
             id: snapshot.id.clone(),
             name: name.to_owned(),

@@ -7,9 +7,11 @@ mod partitions;
 pub(crate) use field::Field;
 
 use crate::failure::{Code, Failure, Outcome};
-use crate::notes::{self, DYNAMIC_COLUMN, EXPIRY_COLUMN, Index, Notes, PARTITION_COLUMN};
-use crate::pairs;
+use crate::notes::{
+    self, DYNAMIC_COLUMN, EXPIRY_COLUMN, Index, KEY_COLUMN, Notes, PARTITION_COLUMN,
+};
 use crate::proto::common::ConsistencyLevel;
+use crate::{pairs, stand_ins};
 use parking_lot::RwLock;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -28,6 +30,8 @@ pub(crate) struct View {
     pub(crate) dynamic_field_id: i64,
     /// The column with the number of a row's partition. It comes with the second partition.
     pub(crate) partition_column: Option<String>,
+    /// The column with long keys. It comes with the first of them.
+    pub(crate) key_column: Option<String>,
     pub(crate) expiry: Option<Expiry>,
     pub(crate) consistency: ConsistencyLevel,
     pub(crate) update_timestamp: u64,
@@ -79,6 +83,7 @@ impl View {
             dynamic_column: hidden(DYNAMIC_COLUMN),
             dynamic_field_id: notes.dynamic_field_id,
             partition_column: hidden(PARTITION_COLUMN),
+            key_column: hidden(KEY_COLUMN),
             expiry: expiry.map(|(ttl, seconds)| Expiry { column: ttl.column.clone(), seconds }),
             consistency: notes.consistency_level.try_into().unwrap_or_default(),
             update_timestamp: notes.updated,
@@ -96,6 +101,16 @@ impl View {
     /// Its own name, even if it was found by an alias.
     pub(crate) fn name(&self) -> &str {
         &self.collection.spec.name
+    }
+
+    /// Its name as clients know it.
+    pub(crate) fn whole_name(&self) -> String {
+        stand_ins::whole_name(&self.notes.long_names, self.name())
+    }
+
+    /// Whether this is its own name, and no alias.
+    pub(crate) fn is_called(&self, name: &str) -> bool {
+        stand_ins::name(name) == self.name()
     }
 
     pub(crate) fn id(&self) -> i64 {
@@ -125,6 +140,11 @@ impl View {
 
     pub(crate) fn property(&self, key: &str) -> Option<&str> {
         pairs::get(&self.notes.properties, key)
+    }
+
+    /// Whether a row that is written with a key keeps it.
+    pub(crate) fn takes_keys(&self) -> bool {
+        !self.is_auto_id || pairs::is_set(&self.notes.properties, notes::OWN_KEYS)
     }
 
     /// Whether some partition is loaded.

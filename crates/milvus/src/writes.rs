@@ -6,6 +6,8 @@ mod cells;
 mod deletes;
 mod dynamic;
 mod fields;
+mod long_keys;
+mod moves;
 mod partial;
 mod scalars;
 mod vectors;
@@ -15,16 +17,15 @@ pub(crate) use deletes::delete;
 
 use crate::context::Context;
 use crate::failure::{Failure, Outcome};
+use crate::notes::OWN_KEYS;
 use crate::proto::milvus::{InsertRequest, MutationResult, UpsertRequest};
 use crate::proto::schema::field_partial_update_op::OpType;
 use crate::view::View;
 use arrays::Operations;
 use batch::{Batch, Keys};
 use fields::Given;
+use long_keys::LongKeys;
 use writer::Writer;
-
-/// The property that lets an insert bring its own keys, although they are automatic.
-const OWN_KEYS: &str = "allow_insert_auto_id";
 
 pub(crate) async fn insert(cx: &Context, request: InsertRequest) -> Outcome<MutationResult> {
     let view = cx.fresh_view(&request.db_name, &request.collection_name).await?;
@@ -41,9 +42,13 @@ pub(crate) async fn insert(cx: &Context, request: InsertRequest) -> Outcome<Muta
     let keys = match keys {
         Some(keys) => {
             check_own_keys(&view)?;
-            let batch = Batch { keys: keys.clone(), columns };
+            let (mut batch, mut writer) =
+                (Batch { keys: keys.clone(), columns }, Writer::repeatable(cx, &view));
+            LongKeys::take(cx, &view, &mut batch).await?;
+            let home = view.partition_key().map(|field| &field.column);
+            moves::check(&writer, &batch, home.or(view.partition_column.as_ref())).await?;
             let batch = if has_tenants(&view) { batch } else { batch.last_of_each_key() };
-            Writer::repeatable(cx, &view).upsert(batch).await?;
+            writer.upsert(batch, partition).await?;
             keys
         }
         None if view.is_auto_id => {
@@ -74,14 +79,15 @@ pub(crate) async fn upsert(cx: &Context, request: UpsertRequest) -> Outcome<Muta
     if !has_tenants(&view) && keys.last_places().len() < rows {
         return Err(Failure::invalid("duplicate primary keys are not allowed in the same batch"));
     }
-    let batch = Batch { keys, columns };
+    let mut batch = Batch { keys, columns };
+    let long_keys = LongKeys::take(cx, &view, &mut batch).await?;
     let is_partial = request.partial_update
         || request.field_ops.iter().any(|change| change.op() != OpType::Replace);
     let keys = match is_partial {
         true => partial::upsert(cx, &view, batch, partition, &operations).await?,
         false => replace(cx, &view, batch, partition).await?,
     };
-    let written = written(cx, keys);
+    let written = written(cx, long_keys.restore(keys));
     let count = written.insert_cnt;
     Ok(MutationResult { upsert_cnt: count, delete_cnt: count, ..written })
 }
@@ -93,8 +99,11 @@ async fn replace(cx: &Context, view: &View, mut batch: Batch, partition: i32) ->
     let (old, rows) = (batch.keys.clone(), batch.keys.len());
     batch.columns.extend(fields::partition(view, partition, rows));
     batch.columns.extend(fields::expiry(cx, view, rows));
-    if !view.is_auto_id {
-        Writer::repeatable(cx, view).upsert(batch).await?;
+    if view.takes_keys() {
+        let mut writer = Writer::repeatable(cx, view);
+        // An upsert may change a partition key, as in Milvus.
+        moves::check(&writer, &batch, view.partition_column.as_ref()).await?;
+        writer.upsert(batch, partition).await?;
         return Ok(old);
     }
     // The new rows come first, so that a failure in between loses none.
@@ -106,7 +115,7 @@ async fn replace(cx: &Context, view: &View, mut batch: Batch, partition: i32) ->
 }
 
 fn check_own_keys(view: &View) -> Outcome<()> {
-    if !view.is_auto_id || view.property(OWN_KEYS).and_then(crate::pairs::flag) == Some(true) {
+    if view.takes_keys() {
         return Ok(());
     }
     Err(Failure::invalid(format!(

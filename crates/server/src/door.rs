@@ -6,6 +6,7 @@ mod plain;
 mod reply;
 
 use crate::exchange::unimplemented;
+use crate::rest::RestDoor;
 use bytes::Bytes;
 use compression::Unpacked;
 use hyper::body::Incoming;
@@ -48,6 +49,7 @@ type Method = Box<dyn Fn(Request) -> Answer + Send + Sync>;
 pub(crate) struct GrpcDoor {
     pub(crate) gate: Arc<Gate>,
     pub(crate) health: HealthReporter,
+    pub(crate) rest: Arc<RestDoor>,
     milvus: MilvusDoor,
     message_bytes: usize,
     /// Whether a connection may open streams of calls.
@@ -73,9 +75,15 @@ impl GrpcDoor {
             other(reflection().build_v1()?),
             other(reflection().build_v1alpha()?),
         ];
+        let rest = Arc::new(RestDoor::new(
+            Arc::clone(&gate),
+            Arc::clone(service.auth()),
+            milvus.clone(),
+            config,
+        ));
         let ours = Arc::new(Methods::new(service, message_bytes));
         let carried = metrics::counter!("vicinal_multiplexed_calls_total");
-        Ok(Self { gate, health, milvus, message_bytes, multiplexes, carried, ours, others })
+        Ok(Self { gate, health, rest, milvus, message_bytes, multiplexes, carried, ours, others })
     }
 
     /// Answers a plain call. Failures also become responses.

@@ -26,6 +26,7 @@ mod gpu;
 mod membership;
 mod options;
 mod ports;
+mod rest;
 mod server;
 mod start_error;
 mod tiers;

@@ -112,17 +112,17 @@ impl Server {
         let (engine, auth) = (opened.engine.clone(), Arc::clone(&opened.auth));
         let service = opened.service((&config, called), &connections, &clock, started);
         let door = door(&config, &service, &clock).await?;
-        let (health, gate) = (door.health.clone(), Arc::clone(&door.gate));
+        let (health, gate, rest) = (door.health.clone(), door.gate.clone(), door.rest.clone());
         if let Some(member) = &membership {
             member.serve(Arc::clone(&door), Arc::clone(&auth));
             background.spawn(report_refusals(engine.clone(), health.clone(), life.subscribe()));
         }
         let (stop, stopped) = watch::channel(false);
-        let parts = GrpcPortParts { connections, handshakes, entrance };
+        let parts = GrpcPortParts { connections, handshakes, entrance, http: Arc::clone(&http) };
         let serving = tokio::spawn(GrpcPort::new(door, &config, parts).serve(grpc, more, stopped));
         background.spawn(Arc::clone(&service).keep_watch());
         let door = Arc::new(HttpDoor::new(gate, Arc::clone(&service), &config, sample));
-        life.send_replace(Life::Serving(Arc::clone(&service), door));
+        life.send_replace(Life::Serving(Arc::clone(&service), door, rest));
         let running = Running {
             grpc_addr,
             http_addr,

@@ -28,8 +28,9 @@ impl KeyFiles {
     pub fn read(config: &Config, clock: Arc<dyn Clock>) -> Result<Self, ConfigError> {
         let jwt = &config.auth.jwt;
         Ok(Self {
-            grpc: Tls::watch("server.tls", &config.server.tls, b"h2")?.map(Arc::new),
-            http: Tls::watch("http.tls", config.http_tls(), b"http/1.1")?.map(Arc::new),
+            grpc: Tls::watch("server.tls", &config.server.tls, &[b"h2", b"http/1.1"])?
+                .map(Arc::new),
+            http: Tls::watch("http.tls", config.http_tls(), &[b"http/1.1"])?.map(Arc::new),
             tokens: jwt.is_on().then(|| watch_tokens(jwt)).transpose()?.map(Arc::new),
             clock,
         })

@@ -125,11 +125,11 @@ impl Handshakes {
 }
 
 impl Tls {
-    /// Reads a port's files. `protocol` is announced by ALPN, which gRPC clients insist on.
+    /// Reads a port's files. `protocols` are announced by ALPN, which gRPC clients insist on.
     pub(crate) fn watch(
         setting: &'static str,
         config: &TlsConfig,
-        protocol: &'static [u8],
+        protocols: &'static [&[u8]],
     ) -> Result<Option<Watched<Self>>, ConfigError> {
         if !config.is_on() {
             return Ok(None);
@@ -137,11 +137,15 @@ impl Tls {
         let TlsConfig { certificate, key, client_ca, clients } = config.clone();
         let mut paths = vec![certificate, key];
         paths.extend((clients != ClientCertificates::None).then_some(client_ca));
-        let build = move |texts: &[Secret]| Self::new(texts, clients, protocol);
+        let build = move |texts: &[Secret]| Self::new(texts, clients, protocols);
         Watched::new(setting, paths, Box::new(build)).map(Some)
     }
 
-    fn new(texts: &[Secret], clients: ClientCertificates, protocol: &[u8]) -> Result<Self, String> {
+    fn new(
+        texts: &[Secret],
+        clients: ClientCertificates,
+        protocols: &[&[u8]],
+    ) -> Result<Self, String> {
         let chain = certificates("certificate", &texts[0])?;
         let expires_us = certified(&chain[0])?.expires_us;
         let key = PrivateKeyDer::from_pem_slice(texts[1].expose().as_bytes()).map_err(|_| {
@@ -161,7 +165,7 @@ impl Tls {
                 .map_err(|error| {
                     format!("the key does not fit the first certificate of the file: {error}")
                 })?;
-        config.alpn_protocols = vec![protocol.to_vec()];
+        config.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
         Ok(Self { acceptor: Arc::new(config).into(), expires_us })
     }
 }

@@ -9,6 +9,7 @@ use crate::proto::milvus::{
     OperatePrivilegeV2Request, PrivilegeEntity, RoleEntity, SelectGrantRequest,
     SelectGrantResponse, UserEntity,
 };
+use crate::stand_ins;
 use vicinal_access::{Grant, Registry, Right, Scope, Topic};
 use vicinal_types::{Error, Result};
 
@@ -35,8 +36,8 @@ pub(crate) async fn operate_privilege(
         }
     };
     let privilege = privilege_of(entity.grantor);
-    let scope = scope(cx.database(&entity.db_name), name, &privilege)?;
-    operate(cx, kind, entity.role, Granted { privilege, scope, object }).await
+    let granted = granted([cx.database(&entity.db_name), name], privilege, object)?;
+    operate(cx, kind, entity.role, granted).await
 }
 
 pub(crate) async fn operate_privilege_v2(
@@ -61,8 +62,7 @@ pub(crate) async fn operate_privilege_v2(
     let is_of_rows =
         privileges::single(&privilege).is_some_and(|found| found.0 == Level::Collection);
     let object = if is_of_rows { COLLECTION } else { GLOBAL }.to_owned();
-    let scope = scope(database, name, &privilege)?;
-    operate(cx, kind, request.role, Granted { privilege, scope, object }).await
+    operate(cx, kind, request.role, granted([database, name], privilege, object)?).await
 }
 
 pub(crate) async fn select_grant(
@@ -100,7 +100,12 @@ pub(super) fn held(registry: &Registry, name: &str) -> Result<Vec<Granted>> {
     }
     for grant in grants() {
         let privilege = privileges::group_of(grant.right, &grant.scope).to_owned();
-        let shown = Granted { privilege, scope: grant.scope.clone(), object: GLOBAL.to_owned() };
+        let shown = Granted {
+            privilege,
+            scope: grant.scope.clone(),
+            object: GLOBAL.to_owned(),
+            long_names: Vec::new(),
+        };
         if amount(registry, &held, &grant.scope)? < Some(grant.right) && !held.contains(&shown) {
             held.push(shown);
         }
@@ -204,6 +209,14 @@ fn privilege_of(grantor: Option<GrantorEntity>) -> String {
     grantor.and_then(|grantor| grantor.privilege).unwrap_or_default().name
 }
 
+/// `names` are those of the database and the collection.
+fn granted(names: [&str; 2], privilege: String, object: String) -> Outcome<Granted> {
+    let [database, collection] = names.map(stand_ins::name);
+    let long_names =
+        names.into_iter().filter(|name| stand_ins::is_long_name(name)).map(str::to_owned).collect();
+    Ok(Granted { scope: scope(&database, &collection, &privilege)?, privilege, object, long_names })
+}
+
 fn scope(database: &str, collection: &str, privilege: &str) -> Outcome<Scope> {
     match (database, collection) {
         _ if level(privilege) == Some(Level::Cluster) => Ok(Scope::Everything),
@@ -227,7 +240,7 @@ fn entity(role: &str, granted: Granted) -> GrantEntity {
             user: Some(UserEntity::default()),
             privilege: Some(PrivilegeEntity { name: granted.privilege }),
         }),
-        object_name,
-        db_name,
+        object_name: stand_ins::whole_name(&granted.long_names, &object_name),
+        db_name: stand_ins::whole_name(&granted.long_names, &db_name),
     }
 }

@@ -24,6 +24,9 @@ pub(super) struct Granted {
     pub(super) scope: Scope,
     /// Milvus' type of the object, such as `Collection`.
     pub(super) object: String,
+    /// The names that have stand-ins in the scope.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) long_names: Vec<String>,
 }
 
 /// The privileges of a group that an admin has made.

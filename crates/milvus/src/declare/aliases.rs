@@ -1,11 +1,11 @@
 //! Aliases. They are our own.
 
-use super::lookup;
+use super::{draft, lookup};
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
-use crate::names;
 use crate::proto::milvus::*;
 use crate::view::View;
+use crate::{names, stand_ins};
 use std::sync::Arc;
 use vicinal_api::v1;
 use vicinal_types::ErrorKind;
@@ -39,7 +39,11 @@ pub(crate) async fn alter(cx: &Context, request: AlterAliasRequest) -> Outcome<(
 pub(crate) async fn drop(cx: &Context, request: DropAliasRequest) -> Outcome<()> {
     cx.native.catch_up().await?;
     let database = cx.find_database(&request.db_name)?.name.clone();
-    let request = v1::DropAliasRequest { database, alias: request.alias, options: None };
+    let request = v1::DropAliasRequest {
+        database,
+        alias: stand_ins::name(&request.alias).into_owned(),
+        options: None,
+    };
     match cx.native.drop_alias(request).await {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
         Ok(_) | Err(_) => Ok(()),
@@ -55,9 +59,9 @@ pub(crate) async fn describe(
     if found.is_err() {
         names::check_alias(&alias)?;
     }
-    let view = lookup::if_there(found)?.filter(|view| view.name() != alias);
+    let view = lookup::if_there(found)?.filter(|view| !view.is_called(&alias));
     let view = view.ok_or_else(|| missing(cx.database(&db_name), &alias))?;
-    let (db_name, collection) = (view.database().to_owned(), view.name().to_owned());
+    let (db_name, collection) = (cx.database_of(&view)?, view.whole_name());
     Ok(DescribeAliasResponse { db_name, alias, collection, status: None })
 }
 
@@ -70,12 +74,21 @@ pub(crate) async fn list(
     let database = cx.database(&db_name).to_owned();
     let aliases = if collection_name.is_empty() {
         cx.native.try_to_catch_up().await?;
-        cx.find_database(&db_name)?;
-        let all = cx.native.list_aliases(v1::ListAliasesRequest { database: database.clone() });
-        all.await?.aliases.into_iter().map(|alias| alias.alias).collect()
+        let database = cx.find_database(&db_name)?.name.clone();
+        let all = cx.native.list_aliases(v1::ListAliasesRequest { database }).await?.aliases;
+        let whole = |alias: String| -> Outcome<String> {
+            if !stand_ins::is_one(&alias) {
+                return Ok(alias);
+            }
+            let view = lookup::if_there(cx.local_view(&db_name, &alias))?;
+            Ok(view
+                .map(|view| stand_ins::whole_name(&view.notes.long_names, &alias))
+                .unwrap_or(alias))
+        };
+        all.into_iter().map(|alias| whole(alias.alias)).collect::<Outcome<_>>()?
     } else {
         let view = cx.described(&db_name, &collection_name).await?;
-        cx.native.aliases_of(&view.collection)
+        cx.aliases_of(&view)
     };
     Ok(ListAliasesResponse { db_name: database, collection_name, aliases, status: None })
 }
@@ -90,7 +103,7 @@ async fn both(
     names::check_alias(alias)?;
     let view = cx.fresh_view(db_name, name).await?;
     let current = lookup::if_there(cx.local_view(db_name, alias))?;
-    if current.as_ref().is_some_and(|current| current.name() == alias) {
+    if current.as_ref().is_some_and(|current| current.is_called(alias)) {
         let reason = format!("alias and collection name conflict{}", which(view.database(), alias));
         return Err(Failure::new(Code::AliasIsCollection, reason));
     }
@@ -99,6 +112,7 @@ async fn both(
 
 async fn set(cx: &Context, view: &View, alias: String) -> Outcome<()> {
     let (database, collection) = (view.database().to_owned(), view.name().to_owned());
+    let alias = draft::announce(cx, view, &alias).await?;
     cx.native.set_alias(v1::SetAliasRequest { database, alias, collection, options: None }).await?;
     Ok(())
 }

@@ -1,11 +1,11 @@
 //! Making, describing, renaming and dropping collections.
 
-use super::draft::{ATTEMPTS_MAX, Draft, crowded};
+use super::draft::{ATTEMPTS_MAX, Draft, announce, crowded};
 use super::partitions::PARTITIONS_MAX;
 use super::{databases, fields, functions, lookup, properties};
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
-use crate::notes::{self, DEFAULT_PARTITION, FIRST_FIELD_ID, Notes, Partition};
+use crate::notes::{DEFAULT_PARTITION, FIRST_FIELD_ID, Notes, Partition};
 use crate::pairs::{self, pair};
 use crate::proto::common::{ConsistencyLevel, KeyValuePair, Status};
 use crate::proto::milvus::*;
@@ -13,7 +13,7 @@ use crate::proto::schema::value_field::Data;
 use crate::proto::schema::{CollectionSchema, FieldSchema};
 use crate::view::View;
 use crate::zone::Zone;
-use crate::{names, timestamps};
+use crate::{names, stand_ins, timestamps};
 use prost::Message as _;
 use vicinal_api::v1;
 use vicinal_service::Name;
@@ -33,13 +33,14 @@ pub(crate) async fn create(cx: &Context, request: CreateCollectionRequest) -> Ou
     for _ in 0..ATTEMPTS_MAX {
         let existing = lookup::if_there(cx.fresh_view(db_name, name).await)?;
         let database = databases::properties(cx, db_name)?;
-        let draft = drafted(&request, &database, cx.timestamp())?;
+        let mut draft = drafted(&request, &database, cx.timestamp())?;
         if let Some(view) = existing {
             return check_same(&view, &draft);
         }
         check_room(cx, db_name, &database)?;
-        let notes = notes::encode(&draft.notes);
-        let (database, spec) = (cx.database(db_name).to_owned(), Some(draft.spec));
+        draft.notes.long_names.extend(cx.long_name(name)?);
+        let notes = draft.notes.stored();
+        let (database, spec) = (cx.our_database(db_name).into_owned(), Some(draft.spec));
         let request = v1::CreateCollectionRequest { database, spec, options: None };
         match cx.native.create_with_notes(request, notes).await {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
@@ -108,11 +109,11 @@ pub(crate) async fn show(
     let mut answer = ShowCollectionsResponse::default();
     for collection in cx.native.collections(&database.name) {
         let (names, view) = (&request.collection_names, cx.view_of(collection)?);
-        let is_named = names.is_empty() || names.iter().any(|name| name == view.name());
+        let is_named = names.is_empty() || names.iter().any(|name| view.is_called(name));
         if !is_named || request.r#type() == ShowType::InMemory && !view.is_loaded() {
             continue;
         }
-        answer.collection_names.push(view.name().to_owned());
+        answer.collection_names.push(view.whole_name());
         answer.collection_ids.push(view.id());
         answer.created_timestamps.push(view.notes.created);
         answer.created_utc_timestamps.push(timestamps::unix_ms(view.notes.created));
@@ -131,10 +132,10 @@ pub(crate) async fn drop(cx: &Context, request: DropCollectionRequest) -> Outcom
         }
         found => found?,
     };
-    if view.name() != name {
+    if !view.is_called(&name) {
         return Err(Failure::invalid(format!("cannot drop the collection via alias = {name}")));
     }
-    let aliases = cx.native.aliases_of(&view.collection);
+    let aliases = cx.aliases_of(&view);
     if !aliases.is_empty() {
         return Err(Failure::invalid(format!(
             "unable to drop the collection [{name}] because it has associated aliases [{}], please remove all aliases before dropping the collection",
@@ -142,7 +143,8 @@ pub(crate) async fn drop(cx: &Context, request: DropCollectionRequest) -> Outcom
         )));
     }
     let database = view.database().to_owned();
-    let request = v1::DropCollectionRequest { database, collection: name, options: None };
+    let request =
+        v1::DropCollectionRequest { database, collection: view.name().to_owned(), options: None };
     match cx.native.drop_collection(request).await {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
         Ok(_) | Err(_) => Ok(()),
@@ -156,11 +158,11 @@ pub(crate) async fn rename(cx: &Context, request: RenameCollectionRequest) -> Ou
     let target =
         cx.find_database(if new_db_name.is_empty() { view.database() } else { &new_db_name })?;
     let is_moved = target.name != view.database();
-    let refusal = if view.name() != old_name {
+    let refusal = if !view.is_called(&old_name) {
         Some(format!("unsupported use an alias to rename collection, alias:{old_name}"))
     } else if !is_moved && old_name == new_name {
         Some("collection name or database name should be different".to_owned())
-    } else if is_moved && !cx.native.aliases_of(&view.collection).is_empty() {
+    } else if is_moved && !cx.aliases_of(&view).is_empty() {
         Some(
             "fail to rename db name, must drop all aliases of this collection before rename".into(),
         )
@@ -174,8 +176,8 @@ pub(crate) async fn rename(cx: &Context, request: RenameCollectionRequest) -> Ou
     );
     let request = v1::RenameCollectionRequest {
         database: view.database().to_owned(),
-        collection: old_name,
-        new_name,
+        collection: view.name().to_owned(),
+        new_name: announce(cx, &view, &new_name).await?,
         new_database: target.name.clone(),
         options: None,
     };
@@ -237,8 +239,8 @@ fn drafted(
     for property in [zone].into_iter().chain(request.properties.iter().cloned()) {
         pairs::set(&mut notes.properties, property);
     }
-    let spec =
-        v1::CollectionSpec { name: request.collection_name.clone(), shards, ..Default::default() };
+    let name = stand_ins::name(&request.collection_name).into_owned();
+    let spec = v1::CollectionSpec { name, shards, ..Default::default() };
     let mut draft = Draft { notes, spec };
     functions::add_with_fields(&mut draft, schema.fields, schema.functions)?;
     if !draft.notes.fields.iter().any(fields::is_vector) {
@@ -319,7 +321,7 @@ fn check_same(view: &View, draft: &Draft) -> Outcome<()> {
 fn check_room(cx: &Context, db_name: &str, database: &[KeyValuePair]) -> Outcome<()> {
     let max = pairs::get(database, "database.max.collections").and_then(|text| text.parse().ok());
     let name = cx.database(db_name);
-    match max.filter(|max: &usize| cx.native.collections(name).len() >= *max) {
+    match max.filter(|max: &usize| cx.native.collections(&stand_ins::name(name)).len() >= *max) {
         Some(max) => {
             let reason =
                 format!("exceeded the limit number of collections[dbName={name}][limit={max}]");
@@ -329,7 +331,7 @@ fn check_room(cx: &Context, db_name: &str, database: &[KeyValuePair]) -> Outcome
     }
 }
 
-fn description(cx: &Context, view: &View) -> Outcome<DescribeCollectionResponse> {
+pub(crate) fn description(cx: &Context, view: &View) -> Outcome<DescribeCollectionResponse> {
     let notes = &view.notes;
     let mut fields = notes.fields.clone();
     for data in fields.iter_mut().filter_map(|field| field.default_value.as_mut()?.data.as_mut()) {
@@ -339,13 +341,13 @@ fn description(cx: &Context, view: &View) -> Outcome<DescribeCollectionResponse>
         }
     }
     let schema = CollectionSchema {
-        name: view.name().to_owned(),
+        name: view.whole_name(),
         description: notes.description.clone(),
         fields,
         enable_dynamic_field: view.dynamic_column.is_some(),
         properties: notes.properties.clone(),
         functions: notes.functions.clone(),
-        db_name: view.database().to_owned(),
+        db_name: cx.database_of(view)?,
         version: notes.schema_version,
         ..Default::default()
     };
@@ -356,11 +358,11 @@ fn description(cx: &Context, view: &View) -> Outcome<DescribeCollectionResponse>
         created_timestamp: notes.created,
         created_utc_timestamp: timestamps::unix_ms(notes.created),
         shards_num: view.collection.spec.shards.cast_signed(),
-        aliases: cx.native.aliases_of(&view.collection),
+        aliases: cx.aliases_of(view),
         consistency_level: notes.consistency_level,
-        collection_name: view.name().to_owned(),
+        collection_name: view.whole_name(),
         properties: notes.properties.clone(),
-        db_name: view.database().to_owned(),
+        db_name: cx.database_of(view)?,
         num_partitions: notes.key_partitions.max(notes.partitions.len() as i64),
         db_id: databases::id_of(&*cx.find_database(view.database())?),
         update_timestamp: view.update_timestamp,

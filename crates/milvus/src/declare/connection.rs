@@ -4,10 +4,16 @@ use crate::context::Context;
 use crate::failure::{Failure, Outcome};
 use crate::proto::common::{ServerInfo, StateCode};
 use crate::proto::milvus::*;
+use jiff::Timestamp;
 use serde_json::{Value, json};
+use vicinal_api::v1;
 
 /// Clients choose features by the start, which is the release of Milvus that they may expect.
-const VERSION: &str = concat!("2.6.0-vicinal-", env!("CARGO_PKG_VERSION"));
+/// It must be a version for both semver and Python. Later releases of 2.6 differ in what `!=` finds.
+const VERSION: &str = concat!("2.6.18+vicinal.", env!("CARGO_PKG_VERSION"));
+
+/// The parts of Milvus that tools look for.
+const ROLES: [&str; 6] = ["proxy", "rootcoord", "querycoord", "datacoord", "querynode", "datanode"];
 
 pub(crate) async fn connect(cx: &Context, _: ConnectRequest) -> Outcome<ConnectResponse> {
     if !cx.header_database.is_empty() && cx.find_database("").is_err() {
@@ -56,7 +62,7 @@ pub(crate) async fn component_states(
     Ok(ComponentStates { state: Some(state), ..Default::default() })
 }
 
-/// Answers `system_info` with this node. Our figures are those of `/metrics`.
+/// Answers `system_info` with this node in each role. Our figures are those of `/metrics`.
 pub(crate) async fn metrics(
     cx: &Context,
     request: GetMetricsRequest,
@@ -67,11 +73,34 @@ pub(crate) async fn metrics(
         return Err(Failure::unimplemented(format!("the metric type {}", asked["metric_type"])));
     }
     let (id, info) = (node_id(cx), server_info(cx));
-    let name = format!("proxy{id}");
+    let stats = cx.native.stats(v1::StatsRequest {}).await?;
+    let started = Timestamp::from_second(
+        (cx.unix_micros() / 1_000_000).saturating_sub(stats.uptime_s).cast_signed(),
+    );
+    let started = started.map_err(Failure::invalid)?.strftime("%F %T.0 +0000 UTC").to_string();
+    let hardware = hardware(stats);
     let system = json!({ "build_version": info.build_tags, "deploy_mode": info.deploy_mode });
-    let infos = json!({ "id": id, "name": name, "type": "proxy", "system_info": system });
-    let all = json!({ "nodes_info": [{ "identifier": id, "connected": [], "infos": infos }] });
-    Ok(GetMetricsResponse { response: all.to_string(), component_name: name, ..Default::default() })
+    let node = |role: &str| {
+        let infos = json!({
+            "id": id, "name": format!("{role}{id}"), "type": role, "has_error": false,
+            "created_time": started, "updated_time": started,
+            "system_info": system, "hardware_infos": hardware,
+        });
+        json!({ "identifier": id, "connected": [], "infos": infos })
+    };
+    let response = json!({ "nodes_info": ROLES.map(node) }).to_string();
+    Ok(GetMetricsResponse { response, component_name: format!("proxy{id}"), status: None })
+}
+
+/// The use of the cores is in percent, and the mean since the start.
+fn hardware(stats: v1::StatsResponse) -> Value {
+    let cores = stats.numa_nodes.iter().map(|node| node.cores.len()).sum::<usize>().max(1);
+    let usage = stats.cpu_us as f64 / 1e4 / (stats.uptime_s + 1) as f64 / cores as f64;
+    let memory = stats.memory.unwrap_or_default();
+    json!({
+        "cpu_core_count": cores, "cpu_core_usage": usage,
+        "memory": memory.limit_bytes, "memory_usage": memory.used_bytes,
+    })
 }
 
 pub(super) fn node_id(cx: &Context) -> i64 {

@@ -7,7 +7,7 @@ use crate::failure::{Code, Failure, Outcome};
 use crate::notes::{self, DatabaseNotes};
 use crate::proto::common::KeyValuePair;
 use crate::proto::milvus::*;
-use crate::{names, pairs};
+use crate::{names, pairs, stand_ins};
 use vicinal_api::v1;
 use vicinal_service::Database;
 use vicinal_types::ErrorKind;
@@ -17,8 +17,10 @@ pub(crate) async fn create(cx: &Context, request: CreateDatabaseRequest) -> Outc
     names::check_database(&db_name)?;
     pairs::check_count(properties.len())?;
     check_zone(&properties)?;
-    let notes = notes::encode(&DatabaseNotes { created: cx.timestamp(), properties });
-    match cx.native.create_database_with_notes(db_name.clone(), notes).await {
+    let long_name = cx.long_name(&db_name)?;
+    let notes = DatabaseNotes { created: cx.timestamp(), properties, long_name }.stored();
+    match cx.native.create_database_with_notes(stand_ins::name(&db_name).into_owned(), notes).await
+    {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
             Err(Failure::new(Code::Unexpected, format!("database already exist: {db_name}")))
         }
@@ -41,7 +43,7 @@ pub(crate) async fn alter(cx: &Context, request: AlterDatabaseRequest) -> Outcom
         let mut notes = notes_of(&database)?;
         properties.iter().for_each(|property| pairs::set(&mut notes.properties, property.clone()));
         notes.properties.retain(|property| !delete_keys.contains(&property.key));
-        match cx.native.set_database_notes(&database, notes::encode(&notes)).await {
+        match cx.native.set_database_notes(&database, notes.stored()).await {
             Err(error) if error.kind() == ErrorKind::Conflict => {}
             outcome => return Ok(outcome?),
         }
@@ -56,13 +58,14 @@ pub(crate) async fn drop(cx: &Context, request: DropDatabaseRequest) -> Outcome<
     if name.is_empty() || cx.find_database(&name).is_err() {
         names::check_database(&name)?;
     }
-    let request = v1::DropDatabaseRequest { database: name.clone(), options: None };
+    let ours = stand_ins::name(&name);
+    let request = v1::DropDatabaseRequest { database: ours.to_string(), options: None };
     let refusal = match cx.native.drop_database(request).await {
         Err(error) if error.kind() == ErrorKind::Invalid && name == DEFAULT_DATABASE => {
             "can not drop default database".to_owned()
         }
         Err(error)
-            if error.kind() == ErrorKind::Invalid && !cx.native.collections(&name).is_empty() =>
+            if error.kind() == ErrorKind::Invalid && !cx.native.collections(&ours).is_empty() =>
         {
             format!("database:{name} not empty, must drop all collections before drop database")
         }
@@ -78,10 +81,10 @@ pub(crate) async fn describe(
 ) -> Outcome<DescribeDatabaseResponse> {
     cx.native.try_to_catch_up().await?;
     let database = cx.find_database(&request.db_name)?;
-    let DatabaseNotes { created, properties } = notes_of(&database)?;
+    let DatabaseNotes { created, properties, long_name } = notes_of(&database)?;
     Ok(DescribeDatabaseResponse {
         status: None,
-        db_name: database.name.clone(),
+        db_name: long_name.unwrap_or_else(|| database.name.clone()),
         db_id: id_of(&database),
         created_timestamp: created,
         properties,
@@ -92,8 +95,9 @@ pub(crate) async fn list(cx: &Context, _: ListDatabasesRequest) -> Outcome<ListD
     cx.native.try_to_catch_up().await?;
     let mut answer = ListDatabasesResponse::default();
     for database in cx.native.databases() {
-        answer.db_names.push(database.name.clone());
-        answer.created_timestamp.push(notes_of(&database)?.created);
+        let notes = notes_of(&database)?;
+        answer.db_names.push(notes.long_name.unwrap_or_else(|| database.name.clone()));
+        answer.created_timestamp.push(notes.created);
         answer.db_ids.push(id_of(&database));
     }
     Ok(answer)

@@ -2,7 +2,8 @@
 
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
-use crate::notes::{self, DYNAMIC_COLUMN, Notes};
+use crate::notes::{DYNAMIC_COLUMN, Notes};
+use crate::stand_ins;
 use crate::view::View;
 use std::sync::Arc;
 use vicinal_api::v1;
@@ -12,6 +13,9 @@ use vicinal_types::ErrorKind;
 /// How often a change is decided anew. Each time another has come first, so this many callers can
 /// change one thing at once.
 pub(super) const ATTEMPTS_MAX: usize = 256;
+
+/// So many of the latest long names stay in the notes although they are not in use. They may be about to be.
+const SPARE_NAMES: usize = 64;
 
 /// A collection as it is to be.
 #[derive(Clone, PartialEq)]
@@ -36,7 +40,7 @@ pub(super) async fn change(
             return Ok(view);
         }
         draft.stamp(&before, cx.timestamp());
-        let notes = NotesChange::new(&view.collection, notes::encode(&draft.notes));
+        let notes = NotesChange::new(&view.collection, draft.notes.stored());
         let outcome = if draft.spec == before.spec {
             cx.native.set_notes(notes).await
         } else {
@@ -54,6 +58,23 @@ pub(super) async fn change(
         }
     }
     Err(crowded(name))
+}
+
+/// Returns our name for a name or an alias that a collection is about to get. A long one is noted first.
+pub(super) async fn announce(cx: &Context, view: &View, name: &str) -> Outcome<String> {
+    if let Some(long) = cx.long_name(name)? {
+        let decide = |view: &View, draft: &mut Draft| {
+            let (aliases, noted) = (cx.aliases_of(view), &mut draft.notes.long_names);
+            noted.retain(|known| *known != long);
+            noted.push(long.clone());
+            let latest = noted.split_off(noted.len().saturating_sub(SPARE_NAMES));
+            noted.retain(|known| view.is_called(known) || aliases.contains(known));
+            noted.extend(latest);
+            Ok(())
+        };
+        change(cx, Name::new(view.database(), view.name()), decide).await?;
+    }
+    Ok(stand_ins::name(name).into_owned())
 }
 
 pub(super) fn crowded(name: &str) -> Failure {

@@ -6,7 +6,7 @@ use super::{fields, lookup, properties};
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
 use crate::notes::{Index, column_of};
-use crate::proto::common::{IndexState, KeyValuePair};
+use crate::proto::common::{ErrorCode, IndexState, KeyValuePair};
 use crate::proto::milvus::*;
 use crate::proto::schema::{DataType, FieldSchema};
 use crate::view::View;
@@ -222,7 +222,10 @@ fn indexed_field(draft: &Draft, name: &str) -> Outcome<FieldSchema> {
         is_dynamic: true,
         ..Default::default()
     });
-    let missing = || Failure::invalid(format!("cannot create index on non-exist field: {name}"));
+    let missing = || {
+        Failure::invalid(format!("cannot create index on non-exist field: {name}"))
+            .with_old_code(ErrorCode::UnexpectedError)
+    };
     draft.notes.field(name).cloned().or(dynamic).ok_or_else(missing)
 }
 
@@ -271,7 +274,7 @@ fn steps_of(path: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The field's name, or the key within the dynamic field.
-fn field_name<'a>(view: &'a View, index: &'a Index) -> &'a str {
+pub(crate) fn field_name<'a>(view: &'a View, index: &'a Index) -> &'a str {
     let key =
         || steps_of(pairs::get(&index.params, "json_path")?).find(|step| *step != DYNAMIC_FIELD);
     let field = view.fields.iter().find(|field| field.id == index.field_id);

@@ -92,7 +92,8 @@ pub(crate) async fn show(
         // The partitions of a key exist only as names.
         let of_key = || Partition { number: at, ..view.notes.partitions[0].clone() };
         let partition = view.partition(&name).map_or_else(|_| of_key(), Partition::clone);
-        if wanted.is_empty() || wanted.contains(&name) {
+        let is_shown = partition.is_loaded || request.r#type() != ShowType::InMemory;
+        if wanted.is_empty() && is_shown || wanted.contains(&name) {
             answer.partition_names.push(name);
             answer.partition_i_ds.push(view.id_of(partition.number));
             answer.created_timestamps.push(partition.created);

@@ -11,8 +11,8 @@ use crate::failure::Outcome;
 use crate::proto::common::{CompactionState, SegmentLevel, SegmentState};
 use crate::proto::milvus::*;
 use crate::proto::schema::LongArray;
-use crate::timestamps;
 use crate::view::View;
+use crate::{stand_ins, timestamps};
 use std::collections::BTreeSet;
 use vicinal_api::v1;
 use vicinal_service::Name;
@@ -25,8 +25,10 @@ pub(crate) async fn flush(cx: &Context, request: FlushRequest) -> Outcome<FlushR
         let (view, now) = (cx.fresh_view(&request.db_name, &name).await?, cx.timestamp());
         seal(cx, view.database(), view.name()).await?;
         // These are the segments that the client should wait for.
-        answer.coll_seg_i_ds.insert(name.clone(), LongArray::default());
-        answer.flush_coll_seg_i_ds.insert(name.clone(), LongArray::default());
+        let none =
+            flush_response::Segments { key: name.clone(), value: Some(LongArray::default()) };
+        answer.coll_seg_i_ds.push(none.clone());
+        answer.flush_coll_seg_i_ds.push(none);
         answer
             .coll_seal_times
             .insert(name.clone(), (timestamps::unix_ms(now) / 1_000).cast_signed());
@@ -55,7 +57,7 @@ pub(crate) async fn flush_all(cx: &Context, request: FlushAllRequest) -> Outcome
     for (db_name, name) in distinct {
         let database = cx.find_database(db_name)?;
         if let Some(name) = name {
-            seal(cx, &database.name, name).await?;
+            seal(cx, &database.name, &stand_ins::name(name)).await?;
             continue;
         }
         for collection in cx.native.collections(&database.name) {

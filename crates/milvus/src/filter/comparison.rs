@@ -3,6 +3,7 @@
 use super::terms::{Constant, Kind, Node, Operand, Term};
 use crate::proto::schema::DataType;
 use crate::zone::Zone;
+use std::cmp::Ordering;
 use vicinal_api::v1::FilterOperator as Operator;
 
 /// `left operator right`. In the result, a constant stands on the right.
@@ -36,16 +37,25 @@ pub(super) fn compare(
         }
         // Our filters do not order bools.
         (_, Node::Constant(Constant::Bool(bound))) if !is_equality => {
-            let passing = [false, true].into_iter().filter(|value| holds(operator, *value, bound));
+            let passing =
+                [false, true].into_iter().filter(|value| holds(operator, value.cmp(&bound)));
             let passing = Node::Constant(Constant::List(passing.map(Constant::Bool).collect()));
             return Node::call(Operator::In, vec![left.into_node()?, passing]).map(Term::Condition);
         }
         (_, node) => node,
     };
-    let is_array = array_behind_length(&left.node);
+    let is_array = array_behind_length(&left.node).transpose()?;
+    let of_zero =
+        right.as_constant().and_then(Constant::as_float).and_then(|bound| 0f64.partial_cmp(&bound));
     let test = Node::call(operator, vec![left.into_node()?, right.into_node()?])?;
-    Node::chain(Operator::And, is_array.transpose()?.into_iter().chain([test]).collect())
-        .map(Term::Condition)
+    Ok(Term::Condition(match is_array {
+        None => test,
+        // For Milvus, what is no array has the length 0.
+        Some(is_array) if of_zero.is_some_and(|order| holds(operator, order)) => {
+            Node::call(Operator::Or, vec![Node::call(Operator::Not, vec![is_array])?, test])?
+        }
+        Some(is_array) => Node::call(Operator::And, vec![is_array, test])?,
+    }))
 }
 
 /// `value in list`.
@@ -190,14 +200,11 @@ fn mirrored(operator: Operator) -> Operator {
     pair.map_or(operator, |[a, b]| if a == operator { b } else { a })
 }
 
-fn holds(operator: Operator, value: bool, bound: bool) -> bool {
-    match value.cmp(&bound) {
-        std::cmp::Ordering::Less => matches!(operator, Operator::Less | Operator::LessOrEqual),
-        std::cmp::Ordering::Equal => {
-            matches!(operator, Operator::LessOrEqual | Operator::GreaterOrEqual)
-        }
-        std::cmp::Ordering::Greater => {
-            matches!(operator, Operator::Greater | Operator::GreaterOrEqual)
-        }
+fn holds(operator: Operator, order: Ordering) -> bool {
+    use Operator::{Equal, Greater, GreaterOrEqual, Less, LessOrEqual, NotEqual};
+    match order {
+        Ordering::Less => matches!(operator, Less | LessOrEqual | NotEqual),
+        Ordering::Equal => matches!(operator, Equal | LessOrEqual | GreaterOrEqual),
+        Ordering::Greater => matches!(operator, Greater | GreaterOrEqual | NotEqual),
     }
 }

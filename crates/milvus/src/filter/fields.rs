@@ -4,8 +4,10 @@ use super::Fault;
 use super::terms::{Constant, Kind, Node, Operand, Term};
 use super::tokens::{META, Token, Tokens};
 use crate::proto::schema::DataType;
+use crate::stand_ins;
 use crate::view::{Field, View};
 use vicinal_api::v1::FilterOperator as Operator;
+use vicinal_types::Schema;
 use vicinal_types::limits::JSON_DEPTH_MAX;
 
 /// A step into an array or a JSON document.
@@ -79,6 +81,34 @@ pub(super) fn value(view: &View, name: &str, mut steps: Vec<Step>) -> Result<Ter
             "{} data type not supported accessed with []",
             field.data_type.as_str_name()
         )),
+    }
+}
+
+/// Has tests of the key heed long keys. Equality is that of the ids, so that rows are still looked up.
+pub(super) fn reach_long_keys(view: &View, node: &mut Node) {
+    match node {
+        Node::Call { operator, operands, .. } => match (*operator, &mut operands[..]) {
+            (
+                Operator::Equal | Operator::NotEqual | Operator::In,
+                [Node::Column(name), Node::Constant(keys)],
+            ) if name == Schema::ID_NAME => shorten(keys),
+            (_, operands) => operands.iter_mut().for_each(|part| reach_long_keys(view, part)),
+        },
+        Node::Column(name) if name == Schema::ID_NAME => {
+            if let Some(column) = view.key_column.clone() {
+                let operands = vec![Node::Column(column), node.clone()];
+                *node = Node::Call { operator: Operator::Coalesce, operands, height: 2 };
+            }
+        }
+        Node::Column(_) | Node::Constant(_) => {}
+    }
+}
+
+fn shorten(keys: &mut Constant) {
+    if let Constant::List(all) = keys {
+        all.iter_mut().for_each(shorten);
+    } else if let Constant::Text(key) = keys {
+        stand_ins::shorten_key(key);
     }
 }
 

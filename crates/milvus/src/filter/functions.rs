@@ -1,16 +1,12 @@
 //! Functions of arrays, of strings and of words.
 
 use super::comparison::{cast, cast_all, is_like};
+use super::matches::Matcher;
 use super::terms::{Constant, Kind, Node, Operand, Term};
 use super::{Scope, fields};
 use crate::proto::schema::DataType;
 use crate::view::View;
-use std::collections::HashSet;
 use vicinal_api::v1::FilterOperator as Operator;
-use vicinal_types::limits::{FILTER_WORD_TESTS_MAX, PHRASE_SLOP_MAX, QUERY_TEXT_BYTES_MAX};
-
-/// The most that Milvus takes for `minimum_should_match`.
-const WORDS_MIN_MAX: i64 = 1_000;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Function {
@@ -76,14 +72,16 @@ impl Function {
                 like(first, escaped.chain(['%']).collect())
             }
             (Self::TextMatch, [Constant::Text(text)]) => {
-                words(Operator::HasAnyWord, &first.node, text).map(Term::Condition)
+                Matcher::new(scope.view, first.node, text)?.some_words(1)
             }
             (Self::TextMatch, [Constant::Text(text), Constant::Int(least)]) => {
-                some_words(scope.view, &first.node, text, *least).map(Term::Condition)
+                Matcher::new(scope.view, first.node, text)?.some_words(*least)
             }
-            (Self::PhraseMatch, [Constant::Text(text)]) => phrase(first.node, text, 0),
+            (Self::PhraseMatch, [Constant::Text(text)]) => {
+                Matcher::new(scope.view, first.node, text)?.phrase(0)
+            }
             (Self::PhraseMatch, [Constant::Text(text), Constant::Int(slop)]) => {
-                phrase(first.node, text, *slop)
+                Matcher::new(scope.view, first.node, text)?.phrase(*slop)
             }
             _ => Err("the function takes other operands than these".to_owned()),
         }
@@ -127,69 +125,4 @@ fn contains(
         _ => return Err("ContainsAny operation element must be an array".to_owned()),
     };
     Node::call(operator, vec![array.into_node()?, Node::Constant(wanted)]).map(Term::Condition)
-}
-
-fn phrase(index: Node, text: &str, slop: i64) -> Result<Term, String> {
-    if !(0..=PHRASE_SLOP_MAX.into()).contains(&slop) {
-        return Err(format!("\"slop\" should be in range [0, {PHRASE_SLOP_MAX}], but got {slop}"));
-    }
-    let operands = vec![index, Node::text(text), Node::Constant(Constant::Int(slop))];
-    Node::call(Operator::HasPhrase, operands).map(Term::Condition)
-}
-
-fn words(operator: Operator, index: &Node, text: &str) -> Result<Node, String> {
-    Node::call(operator, vec![index.clone(), Node::text(text)])
-}
-
-/// The condition that a row has at least some of the different words of a text.
-///
-/// We test for all words or for any. So a row must have all words of some group of `least`, or,
-/// which is the same, a word of every group that leaves out fewer. The fewer groups are taken.
-fn some_words(view: &View, index: &Node, text: &str, least: i64) -> Result<Node, String> {
-    if !(1..=WORDS_MIN_MAX).contains(&least) {
-        let bound = if least < 1 { ">= 1".to_owned() } else { format!("<= {WORDS_MIN_MAX}") };
-        return Err(format!("minimum_should_match should be {bound}, got {least}"));
-    }
-    if text.len() > QUERY_TEXT_BYTES_MAX {
-        return Err(format!("the text to match has more than {QUERY_TEXT_BYTES_MAX} bytes"));
-    }
-    let Node::Column(name) = index else { unreachable!("`text_index` names a column") };
-    let analyser =
-        crate::words::of_index(view, name).map_err(|failure| failure.reason().to_owned())?;
-    let (mut seen, mut different) = (HashSet::new(), Vec::new());
-    analyser.each_word(text, &mut |word| {
-        if !word.is_extra && seen.insert(word.text.to_owned()) {
-            different.push(&text[word.bytes]);
-        }
-    });
-    let (count, least) = (different.len(), usize::try_from(least).expect("it was checked"));
-    if least > count {
-        // This is false, and still a test for words.
-        return words(Operator::HasAnyWord, index, "");
-    }
-    let (chain, test, size) = if 2 * least > count {
-        (Operator::Or, Operator::HasWords, least)
-    } else {
-        (Operator::And, Operator::HasAnyWord, count - least + 1)
-    };
-    let groups = groups(count, size).ok_or_else(|| {
-        format!("{least} of {count} words take more than {FILTER_WORD_TESTS_MAX} tests; ask for fewer words")
-    })?;
-    let texts =
-        groups.iter().map(|group| Vec::from_iter(group.iter().map(|at| different[*at])).join(" "));
-    Node::chain(chain, texts.map(|text| words(test, index, &text)).collect::<Result<_, _>>()?)
-}
-
-/// All ways to choose `size` of `count` places, unless they are more than a filter can test.
-fn groups(count: usize, size: usize) -> Option<Vec<Vec<usize>>> {
-    let (mut group, mut groups) = (Vec::from_iter(0..size), Vec::new());
-    while groups.len() < FILTER_WORD_TESTS_MAX {
-        groups.push(group.clone());
-        let Some(last) = (0..size).rfind(|at| group[*at] < count - size + at) else {
-            return Some(groups);
-        };
-        let first = group[last] + 1;
-        group[last..].iter_mut().zip(first..).for_each(|(place, next)| *place = next);
-    }
-    None
 }

@@ -70,6 +70,8 @@ fn tested(node: &Node, wanted: Operator) -> Option<(&Node, &Constant)> {
     let Node::Call { operator, operands, .. } = node else { return None };
     match &operands[..] {
         [_, Node::Constant(Constant::List(_))] => None,
+        // Past an array's end, `!=` is false and `not in` is true.
+        [Node::Call { operator: Operator::Item, .. }, _] if wanted == Operator::NotEqual => None,
         [value, Node::Constant(constant)] if *operator == wanted => Some((value, constant)),
         _ => None,
     }
@@ -127,10 +129,10 @@ fn joined(operator: Operator, mut operands: Vec<v1::Expression>) -> v1::Expressi
     if operands.len() == 1 { operands.swap_remove(0) } else { call(operator, operands) }
 }
 
-fn call(operator: Operator, operands: Vec<v1::Expression>) -> v1::Expression {
+pub(super) fn call(operator: Operator, operands: Vec<v1::Expression>) -> v1::Expression {
     v1::Expression { kind: Some(Kind::Operator(operator.into())), operands }
 }
 
-fn leaf(kind: Kind) -> v1::Expression {
+pub(super) fn leaf(kind: Kind) -> v1::Expression {
     v1::Expression { kind: Some(kind), operands: Vec::new() }
 }

@@ -3,10 +3,11 @@
 //! | offset | bytes | field                    |
 //! |-------:|------:|--------------------------|
 //! |      0 |     6 | `milvus`                 |
-//! |      6 |     1 | version, 1               |
+//! |      6 |     1 | version, 1 or 2          |
 //! |      7 |  rest | the message, in protobuf |
 //!
-//! The catalogue has the length and the checksum.
+//! The catalogue has the length and the checksum. Only notes with long names or keys have version 2,
+//! so that a node that would answer their stand-ins refuses them.
 
 use crate::proto::common::KeyValuePair;
 use crate::proto::schema::{FieldSchema, FunctionSchema};
@@ -14,7 +15,7 @@ use prost::Message;
 use vicinal_types::{Error, Result};
 
 const MAGIC: &[u8] = b"milvus";
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 
 /// The notes of a collection.
 #[derive(Clone, PartialEq, Message)]
@@ -55,6 +56,12 @@ pub(crate) struct Notes {
     /// Whether the collection was loaded as a whole, so that new partitions are loaded too.
     #[prost(bool, tag = "15")]
     pub(crate) is_loaded_whole: bool,
+    /// Its names and aliases that have stand-ins. Some may be out of use.
+    #[prost(string, repeated, tag = "16")]
+    pub(crate) long_names: Vec<String>,
+    /// Whether it has got the hidden column of keys.
+    #[prost(bool, tag = "17")]
+    pub(crate) has_long_keys: bool,
     #[prost(message, optional, tag = "30")]
     pub(crate) restore: Option<Restore>,
 }
@@ -108,17 +115,32 @@ pub(crate) struct DatabaseNotes {
     pub(crate) created: u64,
     #[prost(message, repeated, tag = "2")]
     pub(crate) properties: Vec<KeyValuePair>,
+    /// Its name, if that has a stand-in.
+    #[prost(string, optional, tag = "3")]
+    pub(crate) long_name: Option<String>,
 }
 
-pub(crate) fn encode(notes: &impl Message) -> Vec<u8> {
-    [MAGIC, &[VERSION], &notes.encode_to_vec()].concat()
+impl Notes {
+    pub(crate) fn stored(&self) -> Vec<u8> {
+        encode(self, if self.has_long_keys || !self.long_names.is_empty() { 2 } else { 1 })
+    }
+}
+
+impl DatabaseNotes {
+    pub(crate) fn stored(&self) -> Vec<u8> {
+        encode(self, if self.long_name.is_some() { 2 } else { 1 })
+    }
+}
+
+fn encode(notes: &impl Message, version: u8) -> Vec<u8> {
+    [MAGIC, &[version], &notes.encode_to_vec()].concat()
 }
 
 /// Reads notes. None if there are none.
 pub(crate) fn decode<T: Message + Default>(bytes: &[u8]) -> Result<Option<T>> {
     match bytes.strip_prefix(MAGIC) {
         None if bytes.is_empty() => Ok(None),
-        Some([VERSION, message @ ..]) => T::decode(message)
+        Some([1..=VERSION, message @ ..]) => T::decode(message)
             .map(Some)
             .map_err(|error| Error::corrupt("the notes cannot be read").caused_by(error)),
         Some([version, ..]) => Err(Error::unavailable(format!(
@@ -162,6 +184,8 @@ mod tests {
                 asked: vec![pair("a", "")],
             }],
             is_loaded_whole: true,
+            long_names: Vec::new(),
+            has_long_keys: false,
             restore: Some(Restore {
                 collection_id: 1,
                 snapshot: "s".into(),
@@ -173,9 +197,18 @@ mod tests {
             \x22\x06\x0a\x01a\x12\x01b\x28\x02\x30\x03\x38\x04\x40\x05\x48f\x50e\x58\x06\
             \x62\x09\x0a\x01p\x10\x01\x18\x07\x20\x01\x68\x10\x72\x11\x0a\x01i\x10\x02\x18d\
             \x22\x03\x0a\x01p\x2a\x03\x0a\x01a\x78\x01\xf2\x01\x09\x08\x01\x12\x01s\x18\x02\x20\x03";
-        assert_eq!(encode(&notes), golden);
+        assert_eq!(notes.stored(), golden);
         assert_eq!(decode(golden).expect("version 1"), Some(notes));
-        let later = decode::<Notes>(b"milvus\x02").expect_err("a later version").to_string();
-        assert!(later.contains("version 2, and this node reads 1"), "{later}");
+        let later = decode::<Notes>(b"milvus\x03").expect_err("a later version").to_string();
+        assert!(later.contains("version 3, and this node reads 2"), "{later}");
+    }
+
+    #[test]
+    fn version_2_keeps_its_bytes() {
+        let notes =
+            Notes { long_names: vec!["n".into()], has_long_keys: true, ..Default::default() };
+        assert_eq!(notes.stored(), b"milvus\x02\x82\x01\x01n\x88\x01\x01");
+        let notes = DatabaseNotes { long_name: Some("n".into()), ..Default::default() };
+        assert_eq!(notes.stored(), b"milvus\x02\x1a\x01n");
     }
 }

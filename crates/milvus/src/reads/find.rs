@@ -94,14 +94,14 @@ impl Finder<'_> {
             format!("{} in {{keys}}", view.key().name),
             HashMap::from([("keys".to_owned(), list)]),
         );
-        let filter = options::condition(view, &text, &templates, &self.outputs.zone)?
-            .within(within)
-            .into_filter();
+        let condition =
+            options::condition(view, &text, &templates, &self.outputs.zone)?.within(within);
         let column = match &field.text_index {
             Some(index) => view.collection.spec.schema.text_index(index)?.columns[0].name.clone(),
             None => field.column.clone(),
         };
-        let mut rows = self.reader.scroll(filter, &[column], None).await?;
+        let columns = Vec::from_iter(view.key_column.iter().cloned().chain([column]));
+        let mut rows = self.reader.in_order(condition, &columns, None).await?;
         let places: HashMap<_, _> = (0..rows.len()).map(|row| (rows.key(IDS, row), row)).collect();
         let missing = Vec::from_iter(
             asked.iter().filter(|key| !places.contains_key(key)).map(Key::to_string),
@@ -112,7 +112,8 @@ impl Finder<'_> {
                 "some of the provided primary key IDs do not exist: missing IDs = [{missing}]"
             )));
         }
-        let column = rows.pick(&Vec::from_iter(asked.iter().map(|key| places[key]))).take(IDS + 1);
+        let column =
+            rows.pick(&Vec::from_iter(asked.iter().map(|key| places[key]))).take(columns.len());
         let values = if let Cells::Vectors(vectors) = column.cells {
             vectors::as_declared(field, vectors)
         } else {

@@ -8,7 +8,7 @@ use super::vectors;
 use crate::failure::{Failure, Outcome};
 use crate::filter::{META, Step, named_path};
 use crate::pairs;
-use crate::proto::common::KeyValuePair;
+use crate::proto::common::{ErrorCode, KeyValuePair};
 use crate::proto::schema::scalar_field::Data;
 use crate::proto::schema::{self, DataType, FieldData, ScalarField, field_data};
 use crate::view::{Field, View};
@@ -35,6 +35,7 @@ const TIME_PARTS: [(&str, TimePart); 7] = [
 /// The fields of an answer.
 pub(super) struct Outputs {
     /// What our handlers are asked for. A column's place in [`Rows`] is one more than here.
+    /// That of long keys comes first, if there is one.
     pub(super) columns: Vec<String>,
     pub(super) zone: Zone,
     /// The places of the fields in the view, and of their columns in [`Rows`].
@@ -50,7 +51,7 @@ pub(super) struct Outputs {
 impl Outputs {
     pub(super) fn new(view: &View, names: &[String], params: &[KeyValuePair]) -> Outcome<Self> {
         let mut outputs = Self {
-            columns: Vec::new(),
+            columns: Vec::from_iter(view.key_column.clone()),
             zone: Zone::of(view, pairs::get(params, "timezone"))?,
             fields: Vec::new(),
             dynamic: None,
@@ -69,7 +70,8 @@ impl Outputs {
             if is_named && !is_readable(field) {
                 return Err(Failure::invalid(format!(
                     "not allowed to retrieve raw data of field {name}"
-                )));
+                ))
+                .with_old_code(ErrorCode::UnexpectedError));
             }
             if (is_named || name == "*" && is_readable(field))
                 && self.fields.iter().all(|known| known.0 != at)

@@ -2,7 +2,7 @@
 
 use super::options::{self, Freshness, Window, refusal};
 use super::outputs::{self, Outputs};
-use super::rows::Rows;
+use super::rows::{IDS, Rows, changed};
 use crate::context::Context;
 use crate::failure::{Failure, Outcome};
 use crate::filter::Condition;
@@ -48,11 +48,7 @@ pub(crate) async fn query(cx: &Context, request: QueryRequest) -> Outcome<QueryR
     let (output_fields, fields_data) = if is_count {
         (vec![COUNT.to_owned()], vec![reader.count(condition).await?])
     } else {
-        let keys = condition.keys(&view).filter(|keys| reader.can_get(keys));
-        let mut rows = match keys {
-            Some(keys) => cut(reader.get(sorted(keys), None, &outputs.columns).await?.0, window),
-            None => reader.scroll(condition.into_filter(), &outputs.columns, window).await?,
-        };
+        let mut rows = reader.in_order(condition, &outputs.columns, window).await?;
         (outputs.names(&view), outputs.data(&view, &mut rows)?)
     };
     Ok(QueryResults {
@@ -95,10 +91,57 @@ impl Plan {
 }
 
 impl Reader<'_> {
-    /// The rows that pass a filter, by their keys. Without a window, all that fit an answer.
-    pub(super) async fn scroll(
+    /// Gives rows their long keys, whose column was the first to be asked for.
+    pub(super) async fn restore_keys(&self, rows: &mut Rows) -> Outcome<()> {
+        let view = self.view;
+        if view.key_column.is_some() {
+            rows.restore_keys();
+        } else if rows.has_stand_ins()
+            && Box::pin(self.cx.described(view.database(), view.name())).await?.key_column.is_some()
+        {
+            return Err(changed());
+        }
+        Ok(())
+    }
+
+    /// The rows that meet a condition, with their keys and in the order of those.
+    pub(super) async fn in_order(
+        &self,
+        condition: Condition,
+        columns: &[String],
+        window: Option<Window>,
+    ) -> Outcome<Rows> {
+        let keys = condition.keys(self.view).filter(|keys| self.can_get(keys));
+        let mut rows = match (keys, &self.view.key_column) {
+            (Some(keys), _) => self.get(sorted(keys), None, columns).await?.0,
+            (None, None) => {
+                let mut rows =
+                    self.scroll(condition.into_filter(), Schema::ID_NAME, columns, window).await?;
+                return self.restore_keys(&mut rows).await.map(|()| rows);
+            }
+            // Stand-ins have another order than their keys.
+            (None, Some(column)) => {
+                let start = window.map(|window| Window { offset: 0, limit: window.depth() });
+                let [short, long] = condition.split_by_null(column);
+                let mut rows = self.scroll(short, Schema::ID_NAME, columns, start).await?;
+                rows.append(self.scroll(long, column, columns, start).await?)?;
+                rows
+            }
+        };
+        self.restore_keys(&mut rows).await?;
+        if self.view.key_column.is_some() {
+            let mut order = Vec::from_iter(0..rows.len());
+            order.sort_by_cached_key(|row| rows.key(IDS, *row));
+            rows = rows.pick(&order);
+        }
+        Ok(cut(rows, window))
+    }
+
+    /// The rows that pass a filter, in the order of a column. Without a window, all that fit an answer.
+    async fn scroll(
         &self,
         filter: Option<v1::Filter>,
+        order: &str,
         columns: &[String],
         window: Option<Window>,
     ) -> Outcome<Rows> {
@@ -116,10 +159,7 @@ impl Reader<'_> {
                 columns: columns.to_vec(),
                 options: Some(self.options.clone()),
                 filter: filter.clone(),
-                order_by: Some(v1::OrderBy {
-                    column: Schema::ID_NAME.to_owned(),
-                    ..Default::default()
-                }),
+                order_by: Some(v1::OrderBy { column: order.to_owned(), ..Default::default() }),
                 page_bytes: 0,
             };
             let answer = self.cx.native.scroll(request).await.map_err(refusal)?;

@@ -3,6 +3,7 @@
 use crate::failure::{Code, Failure, Outcome};
 use crate::proto::schema::scalar_field::Data;
 use crate::proto::schema::{self, ScalarField};
+use crate::stand_ins;
 use bytes::Bytes;
 use std::fmt;
 use std::mem::take;
@@ -106,6 +107,23 @@ impl Rows {
             valid: picked(&mut column.valid, rows),
         };
         Self { columns: self.columns.iter_mut().map(pick).collect() }
+    }
+
+    /// Puts the long keys of the column behind the ids in the place of their stand-ins.
+    pub(super) fn restore_keys(&mut self) {
+        let [ids, long, ..] = &mut self.columns[..] else { return };
+        let (Cells::Strings(ids), Cells::Strings(keys)) = (&mut ids.cells, &mut long.cells) else {
+            return;
+        };
+        for ((id, key), is_long) in ids.iter_mut().zip(keys).zip(&long.valid) {
+            if *is_long {
+                *id = take(key);
+            }
+        }
+    }
+
+    pub(super) fn has_stand_ins(&self) -> bool {
+        matches!(self.columns.first(), Some(Column { cells: Cells::Strings(ids), .. }) if ids.iter().any(|id| stand_ins::is_one(id)))
     }
 
     /// Moves a column out.

@@ -7,6 +7,7 @@ use super::iterator::Page;
 use super::options::{self, Freshness, Window};
 use super::outputs::{self, Outputs};
 use super::query::Reader;
+use super::questions;
 use super::ranker::Ranker;
 use super::rows::IDS;
 use super::sub_search::{self, Around, SubSearch};
@@ -48,13 +49,15 @@ pub(crate) async fn search(cx: &Context, request: SearchRequest) -> Outcome<Sear
     if let Some(SearchInput::Ids(keys)) = &request.search_input {
         part.queries = Box::pin(finder.queries_of(&part, keys, shape.within.clone())).await?;
     }
-    let (found, iterator) = match (page, ranker) {
+    questions::fit(&reader, &mut part).await?;
+    let (mut found, iterator) = match (page, ranker) {
         (Some(page), _) => {
             Box::pin(page.find(&finder, part)).await.map(|(found, at)| (found, Some(at)))?
         }
         (None, Some(ranker)) => (Box::pin(ranked(finder, vec![part], &ranker)).await?, None),
         (None, None) => (finder.find(part).await?, None),
     };
+    reader.restore_keys(&mut found.hits.rows).await?;
     let results =
         SearchResultData { search_iterator_v2_results: iterator, ..shape.results(&view, found)? };
     Ok(answer(cx, request.collection_name, results))
@@ -76,7 +79,7 @@ pub(crate) async fn hybrid_search(
     }
     request.requests.iter().try_for_each(check_features)?;
     let parse = |view: &View| hybrid(view, &request);
-    let (view, (shape, parts, ranker)) =
+    let (view, (shape, mut parts, ranker)) =
         cx.parse_by_view(&request.db_name, &request.collection_name, parse).await?;
     let freshness = Freshness {
         level: (!request.use_default_consistency).then(|| request.consistency_level()),
@@ -84,7 +87,11 @@ pub(crate) async fn hybrid_search(
         is_iterator: false,
     };
     let reader = Reader { cx, view: &view, options: freshness.options(cx, &view) };
-    let found = ranked(shape.finder(&reader), parts, &ranker).await?;
+    for part in &mut parts {
+        questions::fit(&reader, part).await?;
+    }
+    let mut found = ranked(shape.finder(&reader), parts, &ranker).await?;
+    reader.restore_keys(&mut found.hits.rows).await?;
     Ok(answer(cx, request.collection_name, shape.results(&view, found)?))
 }
 

@@ -137,7 +137,7 @@ pub(super) fn round(scores: &mut [f32], decimals: Option<i32>) {
     }
 }
 
-fn searched_field(view: &View, name: &str) -> Outcome<usize> {
+pub(crate) fn searched_field(view: &View, name: &str) -> Outcome<usize> {
     let mut found = view.fields.iter().enumerate().filter(|(_, field)| match name {
         "" => field.is_vector(),
         name => field.name == name,

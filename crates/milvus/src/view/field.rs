@@ -1,5 +1,6 @@
 //! One field, with its parameters read.
 
+use crate::analyzer::Sieve;
 use crate::notes::{Notes, column_of};
 use crate::pairs;
 use crate::proto::schema::{DataType, FieldSchema};
@@ -26,6 +27,8 @@ pub(crate) struct Field {
     pub(crate) metric: Option<v1::Metric>,
     /// The index of its words. For the output of a BM25 function, that of the input.
     pub(crate) text_index: Option<String>,
+    /// What the analyzer of those words drops.
+    pub(crate) sieve: Sieve,
     /// Whether filters may test its words.
     pub(crate) is_matched: bool,
     /// As it was declared.
@@ -37,6 +40,8 @@ impl Field {
         let column = column_of(field);
         let number = |key| pairs::get(&field.type_params, key)?.parse().ok();
         let vector = schema.vectors().find(|(dense, _)| dense.name == column).map(|(_, kind)| kind);
+        let analyzer =
+            input(field, notes).and_then(|input| pairs::get(&input.type_params, "analyzer_params"));
         Self {
             id: field.field_id,
             name: field.name.clone(),
@@ -51,6 +56,7 @@ impl Field {
             max_capacity: number("max_capacity"),
             metric: vector.map(|kind| v1::Metric::from(kind.metric())),
             text_index: text_index(field, notes, schema),
+            sieve: analyzer.map(Sieve::new).unwrap_or_default(),
             is_matched: pairs::is_set(&field.type_params, "enable_match"),
             schema: field.clone(),
             column,
@@ -68,14 +74,17 @@ impl Field {
 
 /// The text index that reads the field and nothing else, or the input that the field is made of.
 pub(super) fn text_index(field: &FieldSchema, notes: &Notes, schema: &Schema) -> Option<String> {
-    let function =
-        notes.functions.iter().find(|function| function.output_field_names.contains(&field.name));
-    let input = match function {
-        Some(function) => notes.field(function.input_field_names.first()?)?,
-        None => field,
-    };
-    let column = column_of(input);
+    let column = column_of(input(field, notes)?);
     let index =
         schema.texts().iter().find(|index| index.columns.len() == 1 && index.reads(&column))?;
     Some(index.name.clone())
+}
+
+/// The field that a function makes this one of, or else itself.
+fn input<'a>(field: &'a FieldSchema, notes: &'a Notes) -> Option<&'a FieldSchema> {
+    match notes.functions.iter().find(|function| function.output_field_names.contains(&field.name))
+    {
+        Some(function) => notes.field(function.input_field_names.first()?),
+        None => Some(field),
+    }
 }

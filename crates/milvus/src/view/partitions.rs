@@ -4,6 +4,7 @@ use super::View;
 use crate::failure::{Code, Failure, Outcome};
 use crate::names;
 use crate::notes::Partition;
+use crate::proto::common::ErrorCode;
 use vicinal_api::v1::{self, FilterOperator, expression, filter_value};
 
 impl View {
@@ -84,10 +85,11 @@ impl View {
         }
         let reason =
             "not support manually specifying the partition names if partition key mode is used";
-        Err(Failure::new(Code::Unexpected, reason))
+        Err(Failure::new(Code::Unexpected, reason).with_old_code(ErrorCode::IllegalArgument))
     }
 
-    fn within(&self, numbers: &[i32]) -> Option<v1::Expression> {
+    /// The condition for the rows of these partitions. None while there has been only one.
+    pub(crate) fn within(&self, numbers: &[i32]) -> Option<v1::Expression> {
         let node = |kind, operands| v1::Expression { kind: Some(kind), operands };
         let operator = |operator: FilterOperator| expression::Kind::Operator(operator.into());
         let constant = |number: &i32| {

@@ -10,7 +10,7 @@ use crate::view::{Field, View};
 use crate::zone::Zone;
 use std::collections::HashSet;
 use std::fmt::Display;
-use vicinal_types::{ElementType, ScalarValue, limits};
+use vicinal_types::{ElementType, ScalarValue};
 
 /// The fields of a request, checked against the schema.
 pub(super) struct Given {
@@ -232,12 +232,11 @@ fn keys(field: &Field, cells: Cells) -> Outcome<Keys> {
         (DataType::VarChar, Cells::Strings(keys)) => Keys::Strings(keys),
         _ => return Err(scalars::mismatch(field)),
     };
-    let impossible = keys.iter().enumerate().find(|(_, key)| !key.is_possible());
-    match impossible.map(|(row, key)| (row, key.bytes())) {
+    let empty = keys.iter().position(|key| key.bytes() == 0);
+    match empty {
         None => Ok(keys),
-        Some((row, bytes)) => Err(Failure::invalid(format!(
-            "the primary key of row {row} has {bytes} bytes, and Vicinal takes 1 to {}",
-            limits::ID_BYTES_MAX
+        Some(row) => Err(Failure::invalid(format!(
+            "the primary key of row {row} has 0 bytes, and Vicinal takes no empty key"
         ))),
     }
 }

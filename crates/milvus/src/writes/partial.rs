@@ -49,7 +49,7 @@ pub(super) async fn upsert(
             let mut new = batch.pick(&new_rows);
             new.columns.extend(fields::partition(view, partition, new_rows.len()));
             new.columns.extend(fields::expiry(cx, view, new_rows.len()));
-            if view.is_auto_id {
+            if !view.takes_keys() {
                 new.keys = writer.new_keys(new_rows.len()).await?;
                 batch.keys.put(&new_rows, new.keys.clone());
                 writer.insert(new).await?;

@@ -4,8 +4,10 @@
 //! keys. The node therefore repeats by itself, under an id of its own.
 
 use super::batch::{Batch, Keys};
+use super::cells::Column;
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
+use crate::notes::KEY_COLUMN;
 use crate::proto::schema::DataType;
 use crate::view::View;
 use std::time::Duration;
@@ -25,6 +27,9 @@ const UPDATE_BYTES_MAX: usize = 96 << 20;
 /// The longest wait before rows that others have changed are read again. It is drawn, and its bound
 /// doubles with each round up to this.
 const CONFLICT_PAUSE_MAX_US: u64 = 64_000;
+
+/// The most automatic keys that are passed over at once, because rows have brought some of them.
+const SKIPPED_KEYS_MAX: usize = 1 << 24;
 
 /// Rows, and the version that each must still have. Without versions any will do.
 pub(super) struct Expecting {
@@ -53,12 +58,44 @@ impl<'a> Writer<'a> {
         Self { is_repeatable: false, ..Self::repeatable(cx, view) }
     }
 
+    /// Automatic keys. It passes over those that rows have brought along.
     pub(super) async fn new_keys(&self, count: usize) -> Outcome<Keys> {
-        let count = u32::try_from(count).expect("a request counts its rows in 32 bits");
+        let mut skipped = 0;
+        loop {
+            let keys = self.take_keys(skipped, count).await?;
+            if !self.view.takes_keys() || self.stored(&keys, &[]).await?.is_empty() {
+                return Ok(keys);
+            }
+            skipped = SKIPPED_KEYS_MAX.min(16 * skipped + count);
+        }
+    }
+
+    /// Some columns of the rows that have these keys, in parts. With a shard key, a key alone has no row.
+    pub(super) async fn stored(&self, keys: &Keys, columns: &[String]) -> Outcome<Vec<Batch>> {
+        let mut found = Vec::new();
+        if self.view.collection.spec.schema.shard_key().is_some() {
+            return Ok(found);
+        }
+        let batch = Batch { keys: keys.possible(), columns: Vec::new() };
+        for v1::RowBatch { ids, .. } in batch.parts(limits::FETCH_ROWS_MAX) {
+            let ((database, collection, _), columns) = (self.target(), columns.to_vec());
+            let request =
+                v1::GetRequest { database, collection, ids, columns, ..Default::default() };
+            let rows = self.send(request, Native::get).await?.rows.unwrap_or_default();
+            if count(rows.ids.as_ref()) > 0 {
+                let columns = rows.columns.into_iter().filter_map(Column::of_answer).collect();
+                found.push(Batch { keys: Keys::of_message(rows.ids), columns });
+            }
+        }
+        Ok(found)
+    }
+
+    async fn take_keys(&self, skipped: usize, count: usize) -> Outcome<Keys> {
+        let count = u32::try_from(skipped + count).expect("a message has far fewer rows");
         let end = self.cx.unix_micros() + micros(PATIENCE);
         let ids = loop {
             match self.cx.native.take_ids(&self.view.collection, count).await {
-                Ok(ids) => break ids,
+                Ok(ids) => break ids.skip(skipped),
                 Err(error) if self.waits_after(&error, end).await => {}
                 Err(error) => return Err(error.into()),
             }
@@ -70,7 +107,8 @@ impl<'a> Writer<'a> {
     }
 
     /// Adds rows with new keys.
-    pub(super) async fn insert(&mut self, batch: Batch) -> Outcome<()> {
+    pub(super) async fn insert(&mut self, mut batch: Batch) -> Outcome<()> {
+        batch.columns.retain(|column| column.name != KEY_COLUMN);
         for rows in batch.parts(limits::WRITE_ROWS_MAX) {
             let (count, (database, collection, options)) =
                 (count(rows.ids.as_ref()), self.target());
@@ -85,16 +123,33 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    pub(super) async fn upsert(&mut self, batch: Batch) -> Outcome<()> {
+    /// Adds rows, and replaces those of this partition.
+    pub(super) async fn upsert(&mut self, batch: Batch, partition: i32) -> Outcome<()> {
+        let filter =
+            |tree| v1::Filter { form: Some(v1::filter::Form::Tree(tree)), ..Default::default() };
+        let within = self.view.within(&[partition]).map(filter);
         for rows in batch.parts(limits::WRITE_ROWS_MAX) {
             let (count, (database, collection, options)) =
                 (count(rows.ids.as_ref()), self.target());
-            let rows = Some(rows);
-            let request =
-                v1::UpsertRequest { database, collection, rows, options, ..Default::default() };
+            let (rows, condition) = (Some(rows), within.clone());
+            let request = v1::UpsertRequest {
+                database,
+                collection,
+                rows,
+                options,
+                condition,
+                ..Default::default()
+            };
             let hidden = self.send(request, Native::upsert).await?.left_out.len();
             self.rows_written += count - hidden;
-            self.check_none_hidden(hidden)?;
+            match within {
+                None => self.check_none_hidden(hidden)?,
+                Some(_) => self.note_written(
+                    hidden,
+                    hidden,
+                    "their keys belong to rows in another partition, or that your row rule hides",
+                )?,
+            }
         }
         Ok(())
     }

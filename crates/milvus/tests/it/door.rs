@@ -15,7 +15,7 @@ async fn second_address_answers_what_a_client_asks_first() {
     let client = Client::new(connect(rig.running.milvus_addr().unwrap())).with_token("root:Milvus");
     let connected: ConnectResponse = client.ok("Connect", ()).await;
     let version: GetVersionResponse = client.ok("GetVersion", ()).await;
-    assert!(connected.identifier > 0 && version.version.starts_with("2.6.0-vicinal-"));
+    assert!(connected.identifier > 0 && version.version.starts_with("2.6.18+vicinal."));
     assert_eq!(connected.server_info.unwrap().build_tags, version.version);
     assert!(client.ok::<_, CheckHealthResponse>("CheckHealth", ()).await.is_healthy);
     let states: ComponentStates = client.ok("GetComponentStates", ()).await;

@@ -225,7 +225,7 @@ async fn nodes_agree_on_changes_that_they_make_at_once() {
     insert(&nodes[1], "docs", 0..7, &[]).await;
     let flush = FlushRequest { collection_names: vec!["docs".into()], ..Default::default() };
     let flushed: FlushResponse = nodes[2].milvus().ok("Flush", flush).await;
-    assert!(flushed.coll_seg_i_ds.contains_key("docs") && flushed.coll_flush_ts["docs"] > 0);
+    assert!(flushed.coll_seg_i_ds[0].value.is_some() && flushed.coll_flush_ts["docs"] > 0);
     let first = nodes[0].milvus().describe("docs").await;
     assert_eq!(first.num_partitions, 10);
     for node in &nodes {

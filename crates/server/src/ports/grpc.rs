@@ -6,10 +6,12 @@
 mod connection;
 mod cork;
 
+use super::http::HttpPort;
 use super::{ACCEPT_PAUSE, CALLS_IDLE, STRANGER_WAIT, Sent};
 use crate::door::GrpcDoor;
 use crate::entrance::Entrance;
-use connection::Connection;
+use crate::rest::RestDoor;
+use connection::{Connection, speaks_http1};
 use cork::Corked;
 use http_body_util::Either;
 use hyper::body::Incoming;
@@ -20,7 +22,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tonic::Status;
@@ -60,6 +62,8 @@ pub(crate) struct GrpcPortParts {
     pub(crate) handshakes: Handshakes,
     /// Takes the connections of nodes that want to join, if this one has a peer port.
     pub(crate) entrance: Option<Arc<Entrance>>,
+    /// Takes the connections of Milvus' REST API.
+    pub(crate) http: Arc<HttpPort>,
 }
 
 /// Serves the port until told to stop, then finishes what is in flight.
@@ -69,6 +73,7 @@ pub(crate) struct GrpcPort {
     connections: Arc<Connections>,
     handshakes: Handshakes,
     entrance: Option<Arc<Entrance>>,
+    http: Arc<HttpPort>,
     age: Option<Duration>,
     grace: Duration,
     carried: Limits,
@@ -108,6 +113,7 @@ impl GrpcPort {
             connections: parts.connections,
             handshakes: parts.handshakes,
             entrance: parts.entrance,
+            http: parts.http,
             age: duration_ms(server.connection_age_ms),
             grace: Duration::from_millis(server.shutdown_grace_ms),
             carried: Limits {
@@ -180,14 +186,15 @@ impl GrpcPort {
         let Some(permit) = self.connections.enter() else { return };
         let (port, mut stop) = (Arc::clone(self), stop.clone());
         tasks.spawn(async move {
-            let _permit = permit;
             let accepted = tokio::select! {
                 biased;
                 accepted = port.accept(stream) => accepted,
                 () = stopped(&mut stop) => return,
             };
             match accepted {
-                Ok(Some((stream, remote))) => port.converse(stream, Arc::new(remote), stop).await,
+                Ok(Some((stream, remote))) => {
+                    port.sort(stream, Arc::new(remote), permit, stop).await
+                }
                 Ok(None) => {}
                 Err(error) => tracing::debug!(%error, "a connection failed before it was served"),
             }
@@ -214,6 +221,30 @@ impl GrpcPort {
             }
         }
         std::future::pending().await
+    }
+
+    /// Has a connection served in the version of HTTP that it begins with.
+    async fn sort(
+        &self,
+        stream: Stream,
+        remote: Arc<Remote>,
+        place: OwnedSemaphorePermit,
+        mut stop: watch::Receiver<bool>,
+    ) {
+        let first = tokio::select! {
+            biased;
+            first = speaks_http1(&stream, self.handshakes.timeout) => first,
+            () = self.unwanted(Arc::clone(&remote)) => return,
+            () = stopped(&mut stop) => return,
+        };
+        let ended = match first {
+            Ok(false) => return self.converse(stream, remote, stop).await,
+            Ok(true) => Box::pin(self.http.host(stream, remote, place)).await,
+            Err(error) => Err(error),
+        };
+        if let Err(error) = ended {
+            tracing::debug!(%error, "a connection ended early");
+        }
     }
 
     /// Serves one connection until it ends, is too old, or the server stops.
@@ -256,6 +287,13 @@ impl Session {
         }
         if self.door.multiplexes && request.uri().path() == vicinal_multiplex::PATH {
             return Ok(self.open_stream(request.into_body()).map(Either::Right));
+        }
+        if RestDoor::serves(request.uri().path()) {
+            let answer = self
+                .door
+                .rest
+                .answer(request.map(tonic::body::Body::new), Arc::clone(&self.remote));
+            return Ok(Box::pin(answer).await.map(Either::Right));
         }
         Ok(self.door.answer(request, Arc::clone(&self.remote)).await.map(Either::Left))
     }

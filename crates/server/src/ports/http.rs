@@ -6,6 +6,7 @@ mod debug;
 
 use super::ACCEPT_PAUSE;
 use crate::entrance::Entrance;
+use crate::rest::RestDoor;
 use ::http::uri::Authority;
 use ::http::{HeaderMap, Method, Request, Response, StatusCode, header};
 use bytes::Bytes;
@@ -37,7 +38,7 @@ pub(crate) enum Life {
     /// A node with a peer port opens its engine, or is not in its cluster yet.
     Entering(Arc<Entrance>),
     /// Requests are served.
-    Serving(Arc<Service>, Arc<HttpDoor>),
+    Serving(Arc<Service>, Arc<HttpDoor>, Arc<RestDoor>),
     /// No new requests are taken.
     Stopping(Weak<Auth>),
 }
@@ -106,12 +107,15 @@ impl HttpPort {
 
     async fn api(&self, request: Request<Incoming>, remote: Arc<Remote>) -> Response<Body> {
         let door = match &*self.life.borrow() {
-            Life::Serving(_, door) => Ok(Arc::clone(door)),
+            Life::Serving(_, door, rest) => Ok((Arc::clone(door), Arc::clone(rest))),
             Life::Opening | Life::Entering(_) => Err("the server is not ready; see /readyz"),
             Life::Stopping(_) => Err("the server is shutting down"),
         };
+        let is_rest = RestDoor::serves(request.uri().path());
         match door {
-            Ok(door) => door.answer(request.map(Body::new), remote).await,
+            Ok((_, rest)) if is_rest => Box::pin(rest.answer(request.map(Body::new), remote)).await,
+            Err(reason) if is_rest => RestDoor::refusal(&Error::unavailable(reason)),
+            Ok((door, _)) => door.answer(request.map(Body::new), remote).await,
             Err(reason) => vicinal_http::refusal(&Error::unavailable(reason)),
         }
     }
@@ -173,7 +177,7 @@ impl HttpPort {
                 return Ok(());
             }
             Life::Opening | Life::Entering(_) => None,
-            Life::Serving(service, _) => Some(Arc::clone(service.auth())),
+            Life::Serving(service, ..) => Some(Arc::clone(service.auth())),
             Life::Stopping(auth) => auth.upgrade(),
         };
         let auth =
@@ -187,7 +191,7 @@ impl HttpPort {
     /// Whether it has no users, or does not know yet.
     fn is_open(&self) -> Result<bool, Error> {
         match &*self.life.borrow() {
-            Life::Serving(service, _) => service.auth().is_open(),
+            Life::Serving(service, ..) => service.auth().is_open(),
             Life::Opening | Life::Entering(_) | Life::Stopping(_) => {
                 Ok(!self.config.needs_credentials())
             }
@@ -200,7 +204,7 @@ impl HttpPort {
             Life::Opening => Some("not ready: the data directory is being opened\n".to_owned()),
             Life::Stopping(_) => Some("not ready: the server is shutting down\n".to_owned()),
             Life::Entering(entrance) => Some(format!("not ready: {}\n", entrance.waits_for.lock())),
-            Life::Serving(service, _) => {
+            Life::Serving(service, ..) => {
                 let engine = service.engine();
                 let is_for_writes = query.split(['&', '=']).any(|word| word == "writes");
                 let reaches =
@@ -221,7 +225,7 @@ impl HttpPort {
         let (life, recorder) = (self.life.borrow().clone(), self.recorder.clone());
         let render = move || {
             let scrape = match life {
-                Life::Serving(service, _) => service.scrape()?,
+                Life::Serving(service, ..) => service.scrape()?,
                 Life::Opening | Life::Entering(_) | Life::Stopping(_) => Scrape::default(),
             };
             Ok::<_, Error>(recorder.text(&scrape))

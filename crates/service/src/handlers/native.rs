@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use vicinal_access::{Object, Registry, Right};
 use vicinal_api::v1;
-use vicinal_engine::{CatalogueNotes, Collection, Database, NotesChange};
+use vicinal_engine::{CatalogueNotes, Collection, ColumnChange, Database, NotesChange};
 use vicinal_gate::{Call, Rpc};
 use vicinal_types::Result;
 
@@ -159,6 +159,22 @@ impl Native {
     ) -> Boxed<'static, Result<v1::DropColumnResponse>> {
         self.run("Collections.DropColumn", |service, call| async move {
             service.drop_column_with_notes(&call, request, Some(notes)).await
+        })
+    }
+
+    /// Like [`add_column_with_notes`](Self::add_column_with_notes), for a hidden column without which the
+    /// door cannot store some rows. It needs only the right to write, so the caller must not choose it.
+    pub fn add_column_for_rows(
+        &self,
+        column: v1::ScalarColumn,
+        notes: NotesChange,
+    ) -> Boxed<'static, Result<()>> {
+        self.run("Rows.Insert", |service, call| async move {
+            call.granted(service.engine(), notes.database(), notes.collection())?;
+            let (column, index) =
+                convert::new_column_in(Some(column), None, None, service.local.index)?;
+            let change = Some(ColumnChange::Add(Box::new(column), index));
+            service.change(&call, None, move |engine, id| engine.set_notes(notes, change, id)).await
         })
     }
 

@@ -48,25 +48,32 @@ const SCALARS: &[(&str, Truth)] = &[
 ];
 
 const NESTED: &[(&str, Truth)] = &[
-    ("tags[1] >= 2", |row| row.tags().get(1).map(|tag| *tag >= 2)),
+    ("tags[1] >= 2", |row| Some(row.tags().get(1).is_some_and(|tag| *tag >= 2))),
+    ("tags[1] != 2", |row| Some(row.tags().get(1).is_some_and(|tag| *tag != 2))),
     ("tags == [1, 2]", |row| Some(row.tags() == [1, 2])),
     ("array_length(tags) == 0", |row| Some(row.tags().is_empty())),
     ("json_contains(tags, 3)", |row| Some(row.tags().contains(&3))),
     ("ARRAY_CONTAINS_ALL(tags, [])", |_| Some(true)),
     ("array_contains_any(tags, [0, 4])", |row| Some(row.tags().iter().any(|tag| tag % 4 == 0))),
-    ("meta['a'] == 1", |row| row.meta()["a"].as_f64().map(|a| a == 1.0)),
-    ("meta['a'] * 2 > 3", |row| row.meta()["a"].as_f64().map(|a| a > 1.5)),
-    (r#"meta["a"] like "o%""#, |row| row.meta()["a"].as_str().map(|_| true)),
-    ("meta['b']['c'][0] != 0", |row| row.meta()["b"]["c"][0].as_i64().map(|c| c != 0)),
-    (r#"meta['\'"'] == 1"#, |row| (row.0 % 5 == 2).then_some(true)),
+    ("meta['a'] == 1", |row| Some(row.meta()["a"].as_f64() == Some(1.0))),
+    ("meta['a'] != 1", |row| Some(row.meta()["a"].as_f64() != Some(1.0))),
+    ("meta['a'] * 2 > 3", |row| Some(row.meta()["a"].as_f64() > Some(1.5))),
+    (r#"meta["a"] like "o%""#, |row| Some(row.meta()["a"].is_string())),
+    ("meta['b']['c'][0] != 0", |row| Some(row.meta()["b"]["c"][0] != 0)),
+    (r#"meta['\'"'] == 1"#, |row| Some(row.0 % 5 == 2)),
     ("exists meta['b']", |row| Some(row.0 % 5 > 2)),
     ("meta['a'] is null", |row| Some(row.0 % 5 == 0)),
     ("json_contains(meta['l'], [1, 2])", |row| {
-        row.meta()["l"].as_array().map(|l| l.contains(&json!([1, 2])))
+        Some(row.meta()["l"].as_array().is_some_and(|l| l.contains(&json!([1, 2]))))
     }),
-    ("array_length(meta['l']) == 3", |row| row.meta()["l"].as_array().map(|l| l.len() == 3)),
-    ("color == 'red'", |row| row.color().map(|color| color == "red")),
-    ("$meta['rank'] in [1, 2.0]", |row| row.color().map(|_| [1, 2].contains(&row.0))),
+    ("array_length(meta['l']) == 3", |row| {
+        Some(row.meta()["l"].as_array().map_or(0, Vec::len) == 3)
+    }),
+    ("array_length(meta['l']) < 3", |row| Some(row.meta()["l"].as_array().map_or(0, Vec::len) < 3)),
+    ("color == 'red'", |row| Some(row.color() == Some("red"))),
+    ("color != 'red'", |row| Some(row.color() != Some("red"))),
+    ("color not in ['red', 7]", |row| Some(row.color() != Some("red"))),
+    ("$meta['rank'] in [1, 2.0]", |row| Some(row.color().is_some() && [1, 2].contains(&row.0))),
     ("interval is null", |_| Some(true)),
     ("at >= ISO '2025-02-01T20:00:00+08:00'", |row| row.day().map(|day| day >= (2, 1))),
     ("iso '2025-02-01 12:00:00' == at - INTERVAL 'P1DT24H'", |row| {
@@ -150,10 +157,7 @@ fn random(next: &mut impl FnMut(usize) -> usize, depth: usize) -> (String, u8, V
         );
     }
     if way == 3 {
-        // The length of a string is known to differ from 3, which is no unknown.
-        let tests = Vec::from_iter(
-            SCALARS.iter().chain(NESTED).filter(|(text, _)| !text.contains("length(meta")),
-        );
+        let tests = Vec::from_iter(SCALARS.iter().chain(NESTED));
         let (text, truth) = tests[next(tests.len())];
         return ((*text).to_owned(), 3, rows().map(truth).collect());
     }

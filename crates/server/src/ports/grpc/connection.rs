@@ -1,5 +1,6 @@
 //! A connection that must begin to speak HTTP/2 in time.
 
+use crate::rest::RestDoor;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -21,6 +22,22 @@ pub(super) struct Connection {
 struct Handshake {
     bytes_left: usize,
     deadline: Pin<Box<Sleep>>,
+}
+
+/// Whether a client has chosen HTTP/1 in its TLS, or begins a request of Milvus' REST API without TLS.
+/// Other requests get no HTTP/1, by which our clients know that they have the wrong port.
+pub(super) async fn speaks_http1(stream: &Stream, timeout: Duration) -> io::Result<bool> {
+    match stream {
+        Stream::Right(tls) => Ok(tls.get_ref().1.alpn_protocol() == Some(b"http/1.1")),
+        Stream::Left(plain) => {
+            let mut start = [0; 16];
+            let len = tokio::time::timeout(timeout, plain.peek(&mut start)).await??;
+            Ok(String::from_utf8_lossy(&start[..len])
+                .split(' ')
+                .nth(1)
+                .is_some_and(RestDoor::serves))
+        }
+    }
 }
 
 impl Connection {

@@ -5,6 +5,7 @@
 
 use super::{HttpPort, Life, text};
 use crate::ports::STRANGER_WAIT;
+use crate::rest::RestDoor;
 use ::http::{HeaderValue, Request, StatusCode, header};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -52,6 +53,8 @@ pub(super) struct Seat {
     early_bytes: usize,
     /// Whether the last answer was a refusal, which may have left the body unread.
     has_refused: bool,
+    /// Whether the gRPC port has passed it on. Then it gets only Milvus' REST API.
+    is_guest: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -72,6 +75,12 @@ struct Conversation<'a> {
     old_at: Option<Instant>,
 }
 
+impl Seat {
+    fn new(place: OwnedSemaphorePermit, is_shared: bool) -> Self {
+        Self { place, is_shared, busy: None, early_bytes: 0, has_refused: false, is_guest: false }
+    }
+}
+
 impl HttpPort {
     /// Takes a place for a new connection. If there is none, it logs a warning.
     pub(super) fn seat(&self) -> Option<Seat> {
@@ -82,7 +91,7 @@ impl HttpPort {
             );
             return None;
         };
-        Some(Seat { place, is_shared, busy: None, early_bytes: 0, has_refused: false })
+        Some(Seat::new(place, is_shared))
     }
 
     fn probe_place(&self) -> Option<OwnedSemaphorePermit> {
@@ -95,12 +104,31 @@ impl HttpPort {
         handshakes: &Handshakes,
         seat: Seat,
     ) -> io::Result<()> {
-        let (mut stream, remote) = handshakes.accept(stream).await?;
+        let (stream, remote) = handshakes.accept(stream).await?;
+        self.serve_opened(stream, Arc::new(remote), seat).await
+    }
+
+    /// Serves a connection of the gRPC port that speaks HTTP/1.
+    pub(crate) async fn host(
+        &self,
+        stream: Stream,
+        remote: Arc<Remote>,
+        place: OwnedSemaphorePermit,
+    ) -> io::Result<()> {
+        self.serve_opened(stream, remote, Seat { is_guest: true, ..Seat::new(place, true) }).await
+    }
+
+    async fn serve_opened(
+        &self,
+        mut stream: Stream,
+        remote: Arc<Remote>,
+        seat: Seat,
+    ) -> io::Result<()> {
         let age = duration_ms(self.config.server.connection_age_ms);
         let age = age.or(remote.certificate.is_some().then_some(CERTIFIED_AGE));
         let conversation = Conversation {
             port: self,
-            remote: Arc::new(remote),
+            remote,
             seat: Mutex::new(seat),
             used: watch::Sender::new(Use::Unknown),
             old_at: age.map(|age| Instant::now() + age),
@@ -187,7 +215,13 @@ impl Conversation<'_> {
     }
 
     async fn answer(&self, request: Request<Incoming>) -> Response {
-        let is_api = HttpDoor::serves(request.uri().path());
+        let is_rest = RestDoor::serves(request.uri().path());
+        if !is_rest && self.seat.lock().is_guest {
+            return refusal(&Error::invalid(
+                "this is the gRPC port; call that of http.address, by default 7879",
+            ));
+        }
+        let is_api = is_rest || HttpDoor::serves(request.uri().path());
         let (mut response, ends) = match (self.take_place(is_api), is_api) {
             (Ok(()), true) => (self.port.api(request, Arc::clone(&self.remote)).await, false),
             (Ok(()), false) => {
@@ -233,7 +267,9 @@ impl Conversation<'_> {
         }
         if is_api {
             seat.busy = Some(port.busy.subscribe());
-            port.connections.count_opened();
+            if !seat.is_guest {
+                port.connections.count_opened();
+            }
             port.connections.count_received(seat.early_bytes);
         }
         drop(seat);
