@@ -22,10 +22,7 @@ COPY crates crates
 COPY clients clients
 COPY configs configs
 COPY tests tests
-# On ARM the kernel's pages may be larger than where this is built, up to 64 KiB, and the
-# allocator must know the largest.
-RUN if [ "$(uname -m)" = aarch64 ]; then export JEMALLOC_SYS_WITH_LG_PAGE=16; fi \
-    && cargo build --profile dist --workspace --bins --locked \
+RUN cargo build --profile dist --workspace --bins --locked \
     && strip --strip-debug target/dist/vicinal
 
 FROM debian:12-slim

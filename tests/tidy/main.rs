@@ -14,6 +14,7 @@ mod reference;
 mod scripts;
 mod shape;
 mod source;
+mod systems;
 mod tree;
 mod tuples;
 mod words;
@@ -136,6 +137,11 @@ fn async_is_in_server_client_and_the_binary_only() {
 #[test]
 fn unsafe_is_where_architecture_allows_it() {
     check_rust(words::unsafe_elsewhere);
+}
+
+#[test]
+fn what_only_linux_has_is_in_its_module() {
+    check_rust(systems::only_linux);
 }
 
 #[test]

@@ -19,6 +19,7 @@ const ASYNC_HOMES: &[&str] = &[
     "crates/snapshots/",
     "crates/service/",
     "crates/http/",
+    "crates/sources/",
     "crates/milvus/",
     "crates/server/",
     "crates/terminal/",
@@ -32,10 +33,11 @@ const ASYNC_HOMES: &[&str] = &[
 ];
 
 /// Where `unsafe` is allowed; ARCHITECTURE.md's invariant 10.
-const UNSAFE_HOMES: [&str; 5] = [
+const UNSAFE_HOMES: [&str; 6] = [
     "crates/distance/",
     "crates/gpu/",
     "crates/index/",
+    "crates/os/",
     "crates/storage/src/disk/mmap.rs",
     "tests/kernels/",
 ];

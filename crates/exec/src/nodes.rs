@@ -2,10 +2,10 @@
 
 use crate::topology::{NumaNode, Topology};
 use parking_lot::Mutex;
-use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use vicinal_os::{bind, current_core, own_cores};
 
 thread_local! {
     /// The position of the node that this thread is pinned to, if any.
@@ -85,7 +85,7 @@ impl Nodes {
         if let Some(node) = PINNED.get() {
             return Some(node).filter(|node| *node < self.nodes.len());
         }
-        let core = sched_getcpu();
+        let core = current_core()?;
         self.nodes.iter().position(|node| node.cores.binary_search(&core).is_ok())
     }
 
@@ -152,12 +152,12 @@ impl Drop for Home {
 /// A thread that stays on some cores, until this is dropped.
 struct Stay {
     /// The thread's previous cores, or `None` if it could not be moved.
-    before: Option<CpuSet>,
+    before: Option<Vec<usize>>,
 }
 
 impl Stay {
     fn new(cores: &[usize]) -> Self {
-        let before = sched_getaffinity(None).ok().filter(|_| bind(cores));
+        let before = own_cores().ok().filter(|_| bind(cores).is_ok());
         if before.is_none() {
             tracing::warn!(?cores, "a thread could not be moved to its data's node");
         }
@@ -168,19 +168,11 @@ impl Stay {
 impl Drop for Stay {
     fn drop(&mut self) {
         if let Some(before) = &self.before
-            && let Err(error) = sched_setaffinity(None, before)
+            && let Err(error) = bind(before)
         {
             tracing::warn!(%error, "a thread stays on the cores that it was moved to");
         }
     }
-}
-
-/// Binds the calling thread to some cores. Returns whether that worked.
-pub(crate) fn bind(cores: &[usize]) -> bool {
-    let mut set = CpuSet::new();
-    let known = cores.iter().filter(|&&core| core < CpuSet::MAX_CPU);
-    known.for_each(|&core| set.set(core));
-    sched_setaffinity(None, &set).is_ok()
 }
 
 #[cfg(test)]

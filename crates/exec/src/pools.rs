@@ -2,17 +2,16 @@
 //! reads, for the interim structures that searches use until an index is built, for index builds,
 //! and for merges.
 
-use crate::nodes::{Home, NodeStats, Nodes, bind};
+use crate::nodes::{Home, NodeStats, Nodes};
 use crate::topology::{NumaNode, Topology};
 use crate::units::Units;
 use core_affinity::CoreId;
 use rayon::{ThreadPool, ThreadPoolBuilder};
-use rustix::process::{getpid, getpriority_process, setpriority_process};
-use rustix::thread::gettid;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use vicinal_os::{CAN_PIN, bind};
 use vicinal_types::Threads;
 
 /// The nice value of threads that build interim structures. Their priority is below searches but
@@ -115,7 +114,8 @@ impl Pools {
         let shares = shares(topology.nodes(), or_all(options.search_threads));
         let search =
             topology.nodes().iter().zip(shares).enumerate().map(|(at, (node, threads))| {
-                let places = if options.pin { places(node, threads) } else { Vec::new() };
+                let places =
+                    if options.pin && CAN_PIN { places(node, threads) } else { Vec::new() };
                 let counters_here = Arc::clone(&counters);
                 let start = move |thread: usize| {
                     if places.get(thread).is_some_and(|place| place.bind(&counters_here)) {
@@ -368,7 +368,7 @@ impl Place {
             Self::Core(core) => {
                 (core_affinity::set_for_current(CoreId { id: *core }), std::slice::from_ref(core))
             }
-            Self::AnyOf(cores) => (bind(cores), cores.as_slice()),
+            Self::AnyOf(cores) => (bind(cores).is_ok(), cores.as_slice()),
         };
         if is_bound {
             counters.pinned.fetch_add(1, Ordering::Relaxed);
@@ -382,17 +382,12 @@ impl Place {
 /// The cores that the calling thread may run on.
 #[cfg(test)]
 pub(crate) fn own_cores() -> Vec<usize> {
-    let set = rustix::thread::sched_getaffinity(None).expect("Linux tells");
-    (0..rustix::thread::CpuSet::MAX_CPU).filter(|&core| set.is_set(core)).collect()
+    vicinal_os::own_cores().expect("the system tells")
 }
 
-/// Makes the calling thread that much nicer than the main thread, up to Linux's highest value.
-///
-/// Unlike POSIX, Linux keeps a nice value per thread. A fixed value would put builds before searches
-/// in a process that was started nice.
+/// Makes the calling thread that much nicer than the main thread.
 pub(crate) fn be_nice(nice: i32) {
-    let main = getpriority_process(Some(getpid()));
-    if let Err(error) = main.and_then(|main| setpriority_process(Some(gettid()), main + nice)) {
+    if let Err(error) = vicinal_os::be_nice(nice) {
         tracing::warn!(%error, "a background thread could not lower its priority");
     }
 }

@@ -79,7 +79,7 @@ impl Topology {
     ///
     /// # Errors
     /// [`TopologyError::Hwloc`] if hwloc does not understand the description.
-    #[cfg(feature = "numa")]
+    #[cfg(all(feature = "numa", target_os = "linux"))]
     pub fn from_synthetic(description: &str) -> Result<Self, TopologyError> {
         let nodes = hwloc::synthetic_nodes(description)?;
         let all = nodes.iter().flat_map(|node| node.cores.iter().copied()).collect();
@@ -149,17 +149,17 @@ impl Topology {
     }
 }
 
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn machine_nodes() -> Result<Vec<NumaNode>, TopologyError> {
     hwloc::machine_nodes()
 }
 
-#[cfg(not(feature = "numa"))]
+#[cfg(not(all(feature = "numa", target_os = "linux")))]
 fn machine_nodes() -> Result<Vec<NumaNode>, TopologyError> {
     Ok(Vec::new())
 }
 
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 mod hwloc {
     use super::{NumaNode, TopologyError};
     use hwlocality::Topology;
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    #[cfg(feature = "numa")]
+    #[cfg(all(feature = "numa", target_os = "linux"))]
     fn a_synthetic_machine_of_two_nodes_has_two_nodes() {
         let topology = Topology::from_synthetic("node:2 core:4 pu:1").expect("hwloc knows it");
         assert_eq!(topology.nodes(), [node(0, &[0, 1, 2, 3]), node(1, &[4, 5, 6, 7])]);
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    #[cfg(feature = "numa")]
+    #[cfg(all(feature = "numa", target_os = "linux"))]
     fn a_description_that_hwloc_does_not_know_is_an_error() {
         let error = Topology::from_synthetic("no such machine").expect_err("not a topology");
         assert!(error.to_string().contains("no such machine"), "{error}");

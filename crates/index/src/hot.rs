@@ -2,7 +2,7 @@
 
 use crate::IndexError;
 use bytes::Bytes;
-use memmap2::{Advice, MmapMut};
+use memmap2::MmapMut;
 
 /// Bytes of a large page.
 const LARGE_PAGE: usize = 2 * 1024 * 1024;
@@ -24,9 +24,8 @@ impl Hot {
     pub(crate) fn new(len: usize) -> Option<Self> {
         let map = MmapMut::map_anon(len.checked_add(LARGE_PAGE)?).ok()?;
         let start = map.as_ptr().align_offset(LARGE_PAGE);
-        // This is only a hint: without large pages, everything works but is slower. The end stays
-        // in small pages, or the smallest index would take megabytes.
-        let _wish = map.advise_range(Advice::HugePage, start, len - len % LARGE_PAGE);
+        // The end stays in small pages, or the smallest index would take megabytes.
+        vicinal_os::ask_for_large_pages(&map[start..][..len - len % LARGE_PAGE]);
         Some(Self { map, start, len })
     }
 

@@ -2,7 +2,8 @@
 
 mod counts;
 
-pub use counts::{PoolTimes, Thread, disk_bytes, open_files, threads, throttled};
+pub use counts::{PoolTimes, open_files};
+pub use vicinal_os::{Thread, disk_bytes, threads, throttled};
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
@@ -27,10 +28,9 @@ const OTHER_FILES: u64 = 1_024;
 /// Reads resident memory from the kernel's account.
 ///
 /// # Errors
-/// [`Internal`](vicinal_types::ErrorKind::Internal) if /proc is not there.
+/// [`Internal`](vicinal_types::ErrorKind::Internal) if the system does not tell it.
 pub fn memory() -> Result<ProcessMemory> {
-    // Older kernels and some sandboxes do not have it.
-    memory_with(&std::fs::read_to_string("/proc/self/smaps_rollup").unwrap_or_default())
+    Ok(ProcessMemory { large_page_bytes: vicinal_os::large_page_bytes(), ..resident_memory()? })
 }
 
 /// Like [`memory`], without the large pages. To count those, the kernel walks all page tables.
@@ -38,33 +38,14 @@ pub fn memory() -> Result<ProcessMemory> {
 /// # Errors
 /// As [`memory`].
 pub fn resident_memory() -> Result<ProcessMemory> {
-    memory_with("")
-}
-
-fn memory_with(maps: &str) -> Result<ProcessMemory> {
-    let path = "/proc/self/status";
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| Error::internal(format!("cannot read {path}")).caused_by(error))?;
-    parse_memory(&text, maps)
-        .ok_or_else(|| Error::internal(format!("{path} has no RssAnon or RssFile")))
+    let vicinal_os::Resident { anonymous_bytes, mapped_bytes } = vicinal_os::resident()
+        .map_err(|error| Error::internal(format!("cannot read the memory in use: {error}")))?;
+    Ok(ProcessMemory { anonymous_bytes, mapped_bytes, large_page_bytes: None })
 }
 
 /// Reads only the anonymous memory, which is fast.
 pub fn anonymous_bytes() -> u64 {
     resident_memory().map_or(0, |memory| memory.anonymous_bytes)
-}
-
-fn parse_memory(status: &str, maps: &str) -> Option<ProcessMemory> {
-    let bytes = |text: &str, key: &str| {
-        let line = text.lines().find_map(|line| line.strip_prefix(key))?;
-        let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
-        Some(kib * 1024)
-    };
-    Some(ProcessMemory {
-        anonymous_bytes: bytes(status, "RssAnon:")?,
-        mapped_bytes: bytes(status, "RssFile:")?,
-        large_page_bytes: bytes(maps, "AnonHugePages:"),
-    })
 }
 
 /// User and system time of all threads since the process began.
@@ -88,9 +69,9 @@ pub fn isa() -> &'static str {
 /// Raises the open file limit to its maximum. Connections and mapped segments both count against
 /// it. Warns if it is too low for `connections`.
 pub fn raise_open_files(connections: usize) {
-    let limit = getrlimit(Resource::Nofile);
-    if limit.current != limit.maximum {
-        let raised = rustix::process::Rlimit { current: limit.maximum, maximum: limit.maximum };
+    let (limit, most) = (getrlimit(Resource::Nofile), vicinal_os::open_files_max());
+    if limit.current != most {
+        let raised = rustix::process::Rlimit { current: most, maximum: limit.maximum };
         if let Err(error) = setrlimit(Resource::Nofile, raised) {
             let current = limit.current;
             tracing::warn!(%error, ?current, "cannot raise the limit of open files");
@@ -115,18 +96,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_is_read_from_the_kernels_words() {
-        let status = "Name:\tvicinal\nRssAnon:\t    1000 kB\nRssFile:\t       4 kB\n";
-        let maps = "Rss:  6000 kB\nAnonHugePages:      2048 kB\n";
-        let (anonymous_bytes, mapped_bytes) = (1_024_000, 4_096);
-        for (maps, large_page_bytes) in [(maps, Some(2_097_152)), ("", None)] {
-            let expected = ProcessMemory { anonymous_bytes, mapped_bytes, large_page_bytes };
-            assert_eq!(parse_memory(status, maps), Some(expected));
-        }
-        assert_eq!(parse_memory("Name:\tvicinal\n", maps), None);
-    }
-
-    #[test]
     fn too_few_open_files_are_said_with_the_way_out() {
         assert_eq!(too_few_files(None, 10_000), None, "no limit");
         assert_eq!(too_few_files(Some(11_024), 10_000), None);
@@ -138,7 +107,7 @@ mod tests {
 
     #[test]
     fn this_process_uses_memory_and_time() {
-        assert!(memory().expect("/proc").anonymous_bytes > 0);
+        assert!(memory().expect("the system tells").anonymous_bytes > 0);
         assert!(cpu_time() > Duration::ZERO);
     }
 }

@@ -1,7 +1,7 @@
 //! Profiles of this process's CPU time and heap, as stacks of named functions.
 
 mod format;
-#[cfg(feature = "profiles")]
+#[cfg(all(feature = "profiles", target_os = "linux"))]
 mod sampling;
 
 use std::time::Duration;
@@ -40,7 +40,7 @@ pub struct Stack {
     pub value: u64,
 }
 
-#[cfg(feature = "profiles")]
+#[cfg(all(feature = "profiles", target_os = "linux"))]
 impl Profiler {
     /// The profiler that may run now and then: that of the CPU, unless the heap's is always on.
     ///
@@ -59,7 +59,7 @@ impl Profiler {
     }
 }
 
-#[cfg(not(feature = "profiles"))]
+#[cfg(not(all(feature = "profiles", target_os = "linux")))]
 impl Profiler {
     /// Always fails, because this program has no profilers.
     pub fn for_continuous_use() -> Result<Self> {
@@ -73,7 +73,7 @@ impl Profiler {
 
     fn absent() -> vicinal_types::Error {
         vicinal_types::Error::unavailable(
-            "this program has no profilers of CPU and heap; build it with the feature `profiles`",
+            "this program has no profilers of CPU and heap; build it with the feature `profiles`, for Linux",
         )
     }
 }

@@ -23,13 +23,14 @@ mod whole;
 pub use conformance::check_disk;
 pub use file::FileDisk;
 pub use limited::{DiskLimits, LimitedDisk, taken_bytes};
-pub(crate) use mmap::fetch;
-pub use mmap::{advise_scattered, page_out, pages_read_by_thread, part_on_disk, resident_pages};
+pub use mmap::{advise_scattered, page_out, part_on_disk, resident_pages};
 pub use probe::{ProbeError, startup_probe};
 pub use replace::{ReplaceError, replace_file};
 pub(crate) use replace::{TEMPORARY_SUFFIX, temporary_path};
 pub use sim::{DiskCall, DiskImage, Failure, SimDisk, Survivors};
 pub use spare::SpareDisk;
+pub(crate) use vicinal_os::fetch;
+pub use vicinal_os::pages_read_by_thread;
 pub use whole::WholeFileDisk;
 
 use bytes::Bytes;

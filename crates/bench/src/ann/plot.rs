@@ -97,10 +97,7 @@ impl Figure {
 
 /// The processor's name, or else its architecture.
 fn processor() -> String {
-    let text = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let named = text.lines().find(|line| line.starts_with("model name"));
-    let name = named.and_then(|line| line.split_once(':')).map(|(_, name)| name.trim());
-    name.unwrap_or(std::env::consts::ARCH).to_owned()
+    vicinal_os::cpu_name().unwrap_or_else(|| std::env::consts::ARCH.to_owned())
 }
 
 /// Ours first, then by speed.

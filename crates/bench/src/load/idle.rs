@@ -41,12 +41,13 @@ pub(crate) fn allow_connections(to: &Connection, count: u32, setting: &str) -> R
     if limit.current.is_none_or(|current| current >= needed) {
         return Ok(());
     }
-    let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
-    let is_enough = limit.maximum.is_none_or(|maximum| maximum >= needed);
+    let most = vicinal_os::open_files_max();
+    let raised = Rlimit { current: most, maximum: limit.maximum };
+    let is_enough = most.is_none_or(|most| most >= needed);
     if is_enough && setrlimit(Resource::Nofile, raised).is_ok() {
         return Ok(());
     }
-    let most = limit.maximum.unwrap_or(u64::MAX);
+    let most = most.unwrap_or(u64::MAX);
     Err(Failure::new(format!(
         "so many connections take {needed} open files, and this process may have {most}; raise the limit with ulimit -n, or lower {setting}"
     )))

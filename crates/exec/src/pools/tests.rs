@@ -54,11 +54,14 @@ fn an_uneven_number_of_threads_shares_the_cores_of_the_node() {
     }
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn build_threads_are_nice_and_search_threads_are_not() {
     let options = PoolOptions { search_threads: 0, build_threads: 2, pin: false };
     let pools = Pools::new(&Topology::detect(), &options).expect("threads");
-    let nice = || getpriority_process(Some(gettid())).expect("Linux tells");
+    let nice = || {
+        rustix::process::getpriority_process(Some(rustix::thread::gettid())).expect("Linux tells")
+    };
     let own = nice();
     let nicer = |by: i32| [(own + by).min(19); 2];
     assert_eq!(pools.grow().broadcast(|_| nice()), nicer(GROW_NICE));
@@ -78,7 +81,7 @@ fn threads_are_named_by_pool_and_place() {
 }
 
 #[test]
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn a_machine_of_two_nodes_has_two_search_pools() {
     let topology = Topology::from_synthetic("node:2 core:2 pu:1").expect("hwloc knows it");
     let options = PoolOptions { search_threads: 4, build_threads: 1, pin: false };
@@ -128,7 +131,7 @@ fn a_task_that_panics_is_counted_and_its_thread_goes_on() {
 }
 
 /// The names and cores of this process's threads, as the system reports them.
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn threads_and_cores() -> Vec<(String, String)> {
     let of = |status: &str, key: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(key));
@@ -143,7 +146,7 @@ fn threads_and_cores() -> Vec<(String, String)> {
 }
 
 #[test]
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn the_system_says_that_each_pool_is_on_its_node() {
     let cores = own_cores();
     if cores.len() < 2 || cores[..2] != [0, 1] {
@@ -165,7 +168,7 @@ fn the_system_says_that_each_pool_is_on_its_node() {
 }
 
 /// Two nodes of a thread each, as far as the machine has the cores.
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn two_nodes() -> Arc<Pools> {
     let topology = Topology::from_synthetic("node:2 core:1 pu:1").expect("hwloc knows it");
     let options = PoolOptions { search_threads: 2, build_threads: 1, pin: true };
@@ -173,7 +176,7 @@ fn two_nodes() -> Arc<Pools> {
 }
 
 /// Shares units from a thread of a node. Returns which thread ran each unit.
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn share(
     pools: &Arc<Pools>,
     homes: &[Option<usize>],
@@ -194,7 +197,7 @@ fn share(
 }
 
 #[test]
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn units_are_done_by_threads_of_their_node() {
     let pools = two_nodes();
     // Both threads have begun before either goes on.
@@ -206,7 +209,7 @@ fn units_are_done_by_threads_of_their_node() {
 }
 
 #[test]
-#[cfg(feature = "numa")]
+#[cfg(all(feature = "numa", target_os = "linux"))]
 fn a_node_without_work_takes_that_of_another() {
     let pools = two_nodes();
     let (sender, receiver) = mpsc::channel();

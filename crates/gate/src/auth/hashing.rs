@@ -1,6 +1,5 @@
 //! Runs password hashes so that they cannot crowd out searches.
 
-use rustix::process::nice;
 use std::sync::Arc;
 use tokio::sync::{Semaphore, oneshot};
 use vicinal_access::{PasswordHash, Passwords, Refusal, Secret, SignIn};
@@ -52,8 +51,7 @@ impl Hashing {
         let permit = Arc::clone(&self.running).acquire_owned().await;
         let (sender, receiver) = oneshot::channel();
         let started = std::thread::Builder::new().name("password".to_owned()).spawn(move || {
-            // On Linux this applies to the calling thread alone.
-            if let Err(error) = nice(NICENESS) {
+            if let Err(error) = vicinal_os::be_nice(NICENESS) {
                 tracing::debug!(%error, "a password is hashed at normal priority");
             }
             drop(sender.send(work()));

@@ -132,7 +132,7 @@ fn read(
     black_box(sum);
     page_out(bytes)?;
     let left = resident_pages(bytes)?;
-    if left * 10 > FILE_BYTES / PAGE_BYTES {
+    if left * 10 > FILE_BYTES / rustix::param::page_size() {
         notes.push(format!(
             "pages from the disk: {left} stayed in memory, as those of a file system in memory do; not measured"
         ));

@@ -1,4 +1,7 @@
 //! The real file system, which wraps `std::fs` for all other code.
+//!
+//! Every sync goes through the standard library, which uses `F_FULLFSYNC` on macOS. A plain `fsync`
+//! leaves the bytes in the drive's cache there.
 
 use super::{DirLock, Disk, DiskFile, LOCK_FILE, LockError, mmap, parent_of};
 use crate::fields::to_u64;
@@ -40,8 +43,8 @@ impl Disk for FileDisk {
         // A CPU profile sends signals, and this call is not restarted after one.
         let allocate = || rustix::fs::fallocate(&file, FallocateFlags::empty(), 0, bytes);
         match rustix::io::retry_on_intr(allocate) {
-            // This file system cannot preallocate, so write zeros.
-            Err(Errno::OPNOTSUPP) => {
+            // This file system cannot preallocate, so write zeros. On macOS the two errors differ.
+            Err(error) if [Errno::OPNOTSUPP, Errno::NOTSUP].contains(&error) => {
                 io::copy(&mut io::repeat(0).take(bytes), &mut file)?;
                 Ok(())
             }

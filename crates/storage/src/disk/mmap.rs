@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use memmap2::Mmap;
-use rustix::io::Errno;
 use rustix::mm::{Advice, madvise};
 use std::ffi::c_void;
 use std::fs::File;
 use std::io;
+use vicinal_os::PAGE_OUT;
 
 /// Maps the whole file, read-only.
 pub(super) fn map(file: &File) -> io::Result<Bytes> {
@@ -41,37 +41,13 @@ pub fn advise_scattered(bytes: &[u8]) -> io::Result<()> {
     advise(bytes, Advice::Random)
 }
 
-/// Reads mapped bytes into memory, so that accesses right afterwards do not wait for the disk. An
-/// unreadable sector is an error here, whereas a plain access would kill the process with SIGBUS.
-///
-/// This is harmless for bytes that are not mapped.
-///
-/// # Errors
-/// If the disk cannot read the bytes.
-pub(crate) fn fetch(bytes: &[u8]) -> io::Result<()> {
-    if bytes.is_empty() {
-        return Ok(());
-    }
-    let page = rustix::param::page_size();
-    let before = bytes.as_ptr().addr() % page;
-    let (start, len) = (bytes.as_ptr().wrapping_sub(before), before + bytes.len());
-    let start = start.cast_mut().cast::<c_void>();
-    // SAFETY: every page of the range contains some of the borrowed bytes, so it is mapped. The
-    // advice reads pages and changes nothing.
-    match unsafe { madvise(start, len.next_multiple_of(page), Advice::LinuxPopulateRead) } {
-        Err(error @ (Errno::FAULT | Errno::HWPOISON)) => Err(error.into()),
-        // Linux supports this advice since 5.14. Other errors are not about the disk.
-        Ok(()) | Err(_) => Ok(()),
-    }
-}
-
 /// Evicts the pages of mapped bytes, so that the next reads go to the disk. Pages
 /// that another process has mapped stay in memory.
 ///
 /// # Errors
 /// The system's error.
 pub fn page_out(bytes: &[u8]) -> io::Result<()> {
-    advise(bytes, Advice::LinuxPageOut)
+    advise(bytes, PAGE_OUT)
 }
 
 /// How many whole pages of the mapped bytes are in memory, regardless of which process read them.
@@ -87,7 +63,7 @@ pub fn resident_pages(bytes: &[u8]) -> io::Result<usize> {
     let (start, len) = (whole.as_ptr().cast_mut().cast::<c_void>(), whole.len());
     // SAFETY: the range is page-aligned and borrowed, so it is mapped. The system writes one byte
     // per page, which is the length of `pages`, and nothing else.
-    if unsafe { libc::mincore(start, len, pages.as_mut_ptr()) } != 0 {
+    if unsafe { libc::mincore(start, len, pages.as_mut_ptr().cast()) } != 0 {
         return Err(io::Error::last_os_error());
     }
     Ok(pages.iter().filter(|&&page| page & 1 == 1).count())
@@ -116,26 +92,12 @@ pub fn part_on_disk(bytes: &[u8]) -> io::Result<f32> {
     Ok((all - resident) as f32 / all as f32)
 }
 
-/// Pages of 4 KiB read from disk for this thread since it started.
-pub fn pages_read_by_thread() -> u64 {
-    /// The system counts in blocks of 512 bytes.
-    const BLOCKS_PER_PAGE: u64 = 8;
-    let mut usage = std::mem::MaybeUninit::<libc::rusage>::zeroed();
-    // SAFETY: the system fills the structure. It contains only numbers, so all zeros is also a
-    // valid value. The call always succeeds for a thread.
-    let usage = unsafe {
-        libc::getrusage(libc::RUSAGE_THREAD, usage.as_mut_ptr());
-        usage.assume_init()
-    };
-    u64::try_from(usage.ru_inblock).unwrap_or(0) / BLOCKS_PER_PAGE
-}
-
 fn advise(bytes: &[u8], advice: Advice) -> io::Result<()> {
     let whole = whole_pages(bytes);
     if whole.is_empty() {
         return Ok(());
     }
-    debug_assert!(matches!(advice, Advice::Random | Advice::LinuxPageOut));
+    debug_assert!(matches!(advice, Advice::Random | PAGE_OUT));
     // SAFETY: the range is page-aligned and borrowed, so it is mapped. Neither advice passed here
     // changes its bytes: one controls read-ahead, and the other writes pages back before dropping
     // them.

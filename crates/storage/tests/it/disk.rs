@@ -152,7 +152,7 @@ fn a_read_of_scattered_pages_takes_those_pages_alone() {
     let read = [3, 4, 500, 999].map(|at: usize| sum(&map[at * page..][..page]));
     assert_eq!(read, [7 * page as u64; 4]);
     assert_eq!(resident_pages(&map).unwrap(), 4);
-    assert_eq!(pages_read_by_thread() - read_before, 4);
+    assert_eq!(pages_read_by_thread() - read_before, 4 * page as u64 / 4_096);
     assert_eq!(resident_pages(&map[3 * page..5 * page]).unwrap(), 2);
     assert_eq!(sum(&map[..PAGES / 2 * page]), 7 * (PAGES / 2 * page) as u64);
     let part = part_on_disk(&map).unwrap();

@@ -60,7 +60,6 @@ pub(super) async fn remove_blocks(layout: Layout) -> Result<(), String> {
 }
 
 /// Whether reads and writes pass the system's cache.
-#[derive(PartialEq, Eq)]
 enum Io {
     Direct,
     Buffered,
@@ -80,7 +79,15 @@ async fn lock(layout: &Layout) -> Result<DirLock, String> {
 async fn build(layout: &Layout, io: Io) -> foyer::Result<Foyer> {
     let size = |bytes: u64| usize::try_from(bytes).expect("the address space has 64 bits");
     let device = FsDeviceBuilder::new(&layout.folder).with_capacity(size(layout.capacity_bytes()));
-    let engine = BlockEngineConfig::new(device.with_direct(io == Io::Direct).build()?)
+    let device = match io {
+        #[cfg(target_os = "linux")]
+        Io::Direct => device.with_direct(true),
+        // foyer has direct IO only on Linux.
+        #[cfg(not(target_os = "linux"))]
+        Io::Direct => device,
+        Io::Buffered => device,
+    };
+    let engine = BlockEngineConfig::new(device.build()?)
         .with_block_size(size(layout.block_bytes))
         .with_buffer_pool_size(size(layout.queue_bytes()))
         .with_submit_queue_size_threshold(size(layout.queue_bytes()));
