@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Tests the HTTP port with other people's clients: curl, schemathesis, Connect and those of MCP.
+# Tests the HTTP port with other people's clients: curl, schemathesis, Connect, those of MCP,
+# and one that openapi-typescript makes.
 #
 #   tests/http/check.sh PROGRAM [PYTEST ARGUMENTS]
 #
@@ -21,6 +22,7 @@ for folder in generated build; do
 done
 buf generate ../../proto --path ../../proto/vicinal --template \
     '{"version": "v2", "plugins": [{"local": "protoc-gen-es", "out": "generated", "opt": "target=ts,import_extension=js"}]}'
+openapi-typescript ../../proto/openapi.json --output generated/openapi.ts
 tsc
 biome ci --error-on-warnings --colors=off --config-path ../../clients/typescript ./*.ts
 "$tools/bin/mypy" --strict ./*.py

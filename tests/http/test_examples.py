@@ -50,7 +50,7 @@ def run(script: str, server: Server) -> str:
     return done.stdout
 
 
-@pytest.mark.parametrize("name", ["http.md", "http-port.md", "mcp.md"])
+@pytest.mark.parametrize("name", ["http.md", "http-port.md", "mcp.md", "declarations.md"])
 def test_every_example_of_a_page_runs(name: str) -> None:
     examples = blocks(DOCS / name)
     assert examples

@@ -48,6 +48,7 @@ def test_no_request_gets_a_server_error() -> None:
         command = [
             str(Path(sys.executable).with_name("schemathesis")),
             *f"run http://{server.http}/openapi.json --seed={seed} {effort}".split(),
+            f"--url=http://{server.http}",
             *["--checks=not_a_server_error", "--mode=all", "--no-shrink", "--no-color"],
             *["--generation-database=none", "--suppress-health-check=all", "--max-redirects=0"],
             *["--generation-with-security-parameters=false", f"--request-timeout={PATIENCE_S}"],

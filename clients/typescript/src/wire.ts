@@ -4,880 +4,47 @@ export interface Routes {
   /** Lists the collections of a database. It needs the right `read`. */
   "GET /v1/collections": { request: undefined; answer: plain_ListCollectionsResponse };
   /** Creates a collection. The declaration needs `collection`. It needs the right `manage`. */
-  "POST /v1/collections": { request: {
-    /** Whether a shard splits by itself when it grows too large. Default: false. */
-    auto_split?: boolean | null | undefined;
-    /** Its name, if the path has none. */
-    collection?: string | null | undefined;
-    /** The scalar columns. */
-    columns?: Array<ScalarColumn> | undefined;
-    /** Its database, if the address names none. */
-    database?: string | null | undefined;
-    /** The text index of searches that name none. */
-    default_text?: string | undefined;
-    /** The vector column of searches that name none. */
-    default_vector?: string | undefined;
-    /** A shard of a far collection stays near until its vectors have this size. */
-    far_above_bytes?: number | null | undefined;
-    /** The type of the ids. Default: `int64`. */
-    id?: "int64" | "string" | undefined;
-    /** Further copies, which answer reads and do not vote. */
-    readers?: number | undefined;
-    /** The voting copies of each shard: 1, 3, 5 or 7. Default: the nodes, at most 3. */
-    replicas?: number | null | undefined;
-    /** When a write is acknowledged. Default: `quorum`. */
-    replication?: "quorum" | "sync" | "async" | undefined;
-    /** When a growing segment is sealed. */
-    segments?: {
-      max_bytes?: number | undefined;
-      max_interval_s?: number | undefined;
-      max_rows?: number | undefined;
-    } | null | undefined;
-    /** The column of strings or integers that names each row's tenant. It is fixed once the collection exists. */
-    shard_key?: string | null | undefined;
-    /** The shards that the rows are spread over. Raising it splits shards. Default: 1. */
-    shards?: number | null | undefined;
-    /** The size from which it does. Default: 64 GiB. */
-    split_above_bytes?: number | null | undefined;
-    /** With `sync`: whether a write fails if a voter lacks it by then. Default: false. */
-    sync_strict?: boolean | null | undefined;
-    /** With `sync`: how long a write waits for the last voters. Default: 1,000. */
-    sync_wait_ms?: number | null | undefined;
-    /** The text indexes. Default: those that the collection has. */
-    texts?: Array<TextIndex> | null | undefined;
-    /** Where sealed vectors live. */
-    tier?: "near" | "far" | undefined;
-    /** Milliseconds until the caller gives up. A write that timed out may still happen. */
-    timeout_ms?: number | undefined;
-    /** Lets rows expire. */
-    ttl?: {
-      /** The timestamp column with the end of each row. */
-      column: string;
-    } | null | undefined;
-    /** The columns of dense and sparse vectors, and of lists of vectors. */
-    vectors?: Array<VectorColumn> | undefined;
-  }; answer: plain_CreateCollectionResponse };
+  "POST /v1/collections": { request: Declaration; answer: plain_CreateCollectionResponse };
   /** Drops a collection with its rows. It needs the right `manage`. */
   "DELETE /v1/collections/{collection}": { request: undefined; answer: plain_DropCollectionResponse };
   /** Returns a collection's declaration, and the state of its segments and indexes. It needs the right `read`. */
-  "GET /v1/collections/{collection}": { request: undefined; answer: (plain_DescribeCollectionResponse) & ({
-    types: { [key: string]: string };
-  }) };
+  "GET /v1/collections/{collection}": { request: undefined; answer: DescribeResponse };
   /** Creates a collection, or changes it to match the declaration. It needs the right `manage`. */
-  "PUT /v1/collections/{collection}": { request: {
-    /** Whether a shard splits by itself when it grows too large. Default: false. */
-    auto_split?: boolean | null | undefined;
-    /** Its name, if the path has none. */
-    collection?: string | null | undefined;
-    /** The scalar columns. */
-    columns?: Array<ScalarColumn> | undefined;
-    /** Its database, if the address names none. */
-    database?: string | null | undefined;
-    /** The text index of searches that name none. */
-    default_text?: string | undefined;
-    /** The vector column of searches that name none. */
-    default_vector?: string | undefined;
-    /** A shard of a far collection stays near until its vectors have this size. */
-    far_above_bytes?: number | null | undefined;
-    /** The type of the ids. Default: `int64`. */
-    id?: "int64" | "string" | undefined;
-    /** Further copies, which answer reads and do not vote. */
-    readers?: number | undefined;
-    /** The voting copies of each shard: 1, 3, 5 or 7. Default: the nodes, at most 3. */
-    replicas?: number | null | undefined;
-    /** When a write is acknowledged. Default: `quorum`. */
-    replication?: "quorum" | "sync" | "async" | undefined;
-    /** When a growing segment is sealed. */
-    segments?: {
-      max_bytes?: number | undefined;
-      max_interval_s?: number | undefined;
-      max_rows?: number | undefined;
-    } | null | undefined;
-    /** The column of strings or integers that names each row's tenant. It is fixed once the collection exists. */
-    shard_key?: string | null | undefined;
-    /** The shards that the rows are spread over. Raising it splits shards. Default: 1. */
-    shards?: number | null | undefined;
-    /** The size from which it does. Default: 64 GiB. */
-    split_above_bytes?: number | null | undefined;
-    /** With `sync`: whether a write fails if a voter lacks it by then. Default: false. */
-    sync_strict?: boolean | null | undefined;
-    /** With `sync`: how long a write waits for the last voters. Default: 1,000. */
-    sync_wait_ms?: number | null | undefined;
-    /** The text indexes. Default: those that the collection has. */
-    texts?: Array<TextIndex> | null | undefined;
-    /** Where sealed vectors live. */
-    tier?: "near" | "far" | undefined;
-    /** Milliseconds until the caller gives up. A write that timed out may still happen. */
-    timeout_ms?: number | undefined;
-    /** Lets rows expire. */
-    ttl?: {
-      /** The timestamp column with the end of each row. */
-      column: string;
-    } | null | undefined;
-    /** The columns of dense and sparse vectors, and of lists of vectors. */
-    vectors?: Array<VectorColumn> | undefined;
-  }; answer: plain_ApplyCollectionResponse };
+  "PUT /v1/collections/{collection}": { request: Declaration; answer: plain_ApplyCollectionResponse };
   /** Groups rows, and computes counts, minimums, maximums, sums and means. It needs the right `read`. */
-  "POST /v1/collections/{collection}/aggregate": { request: {
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** Such as `avg(price)`, with `count`, `min`, `max`, `sum` or `avg`. `count(*)` is always there. */
-    figures?: Array<string> | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** Columns, paths such as `meta.brand`, or units of a timestamp from `second(created)` to `year(created)`. */
-    group_by?: Array<string> | undefined;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The most groups to return. Default: 100. */
-    limit?: number | undefined;
-    /** Which groups come first. Default: `count`, those with the most rows. */
-    order?: "count" | "key" | null | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** Reverse that order: the fewest rows first, or descending keys. Nulls still come last. */
-    reversed?: boolean | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-  }; answer: {
-    /** The rows that pass. */
-    count: number;
-    /** All groups, also those past the limit. */
-    group_count: number;
-    /** Each has the texts of `group_by` and `figures` as its keys, and `count(*)`. */
-    groups: Array<Row>;
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-    /** The types of the keys of a group, but for counts. */
-    types: { [key: string]: string };
-  } };
+  "POST /v1/collections/{collection}/aggregate": { request: AggregateRequest; answer: AggregateResponse };
   /** Shows the words that a text index makes of a text. It needs the right `read`. */
-  "POST /v1/collections/{collection}/analyze": { request: {
-    /** The text index, if not the default one. */
-    index?: string | undefined;
-    text: string;
-  }; answer: plain_AnalyzeResponse };
+  "POST /v1/collections/{collection}/analyze": { request: AnalyzeRequest; answer: plain_AnalyzeResponse };
   /** Reads a page of the rows that were written and deleted after a cursor or a moment. It needs the right `read`. */
-  "POST /v1/collections/{collection}/changes": { request: {
-    /** Begin so many milliseconds before now, by the server's clock. */
-    ago_ms?: number | null | undefined;
-    /** The columns of written rows. Default: all. */
-    columns?: Array<string> | undefined;
-    /** From the page before, an export or a snapshot. Default: the feed begins now. */
-    cursor?: string | undefined;
-    /** How the vectors of the answer are written. Default: `numbers`. */
-    encoding?: "numbers" | "base64" | null | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Begin after this timestamp. */
-    since?: string | null | undefined;
-    /** If nothing has changed, wait so long for a change. At most 60,000. */
-    wait_ms?: number | undefined;
-  }; answer: {
-    /** Earlier rows have their defaults in these, even if a dropped column had the same name. */
-    added_columns: Array<string>;
-    /** Those of one id come in order. */
-    changes: Array<{
-      /** Whether the rows are gone, or no longer pass. They then have only `id` and the shard key. */
-      is_deleted: boolean;
-      position: Position;
-      rows: Array<Row>;
-      time: string;
-    }>;
-    /** Where the next page begins. */
-    cursor: string;
-    /** Whether every write has come that was acknowledged before this request. */
-    is_caught_up: boolean;
-    /** The type of `id` and of each column of the collection. */
-    types: { [key: string]: string };
-  } };
+  "POST /v1/collections/{collection}/changes": { request: ChangesRequest; answer: ChangesResponse };
   /** Counts the rows that pass a filter. It needs the right `read`. */
-  "POST /v1/collections/{collection}/count": { request: {
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-  }; answer: {
-    count: number;
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-  } };
+  "POST /v1/collections/{collection}/count": { request: CountRequest; answer: CountResponse };
   /** Deletes rows by their ids or by a filter. It needs the right `write`. */
-  "POST /v1/collections/{collection}/delete": { request: {
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** The rows to delete. Ids that do not exist are ignored. */
-    ids?: Array<string | number> | null | undefined;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Milliseconds until the caller gives up. A write that timed out may still happen. */
-    timeout_ms?: number | undefined;
-    /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
-    versions?: Array<string> | undefined;
-  }; answer: {
-    /** It is left out if the only copy has applied the write. */
-    copies?: Copies | null | undefined;
-    deleted: number;
-    /** With `versions`: the places in `ids`, from 0, of those that have not that version. */
-    left_out?: Array<number> | null | undefined;
-    positions: Array<Position>;
-  } };
+  "POST /v1/collections/{collection}/delete": { request: DeleteRequest; answer: DeleteResponse };
   /** Deletes all rows of one tenant, atomically. It needs the right `write`. */
-  "POST /v1/collections/{collection}/drop_tenant": { request: {
-    /** The tenant. One without rows is no error. */
-    key: string | number;
-    /** Milliseconds until the caller gives up. A write that timed out may still happen. */
-    timeout_ms?: number | undefined;
-  }; answer: {
-    /** It is left out if the only copy has applied the write. */
-    copies?: Copies | null | undefined;
-    deleted: number;
-    /** With `versions`: the places in `ids`, from 0, of those that have not that version. */
-    left_out?: Array<number> | null | undefined;
-    positions: Array<Position>;
-  } };
+  "POST /v1/collections/{collection}/drop_tenant": { request: DropTenantRequest; answer: DropTenantResponse };
   /** Shows the plan of a search, and the ways that are not taken. It needs the right `read`. */
-  "POST /v1/collections/{collection}/explain": { request: {
-    /** A text to search for by its meaning. The model of the vector column embeds it. */
-    about?: string | null | undefined;
-    /** Whether a row needs all words. */
-    all_words?: boolean | undefined;
-    /** Accept an answer from the result cache. */
-    allow_cached?: boolean | undefined;
-    /** Also run the search, and measure it. */
-    analyze?: boolean | undefined;
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** Plan the search as one of a batch of this size. */
-    batch_queries?: number | undefined;
-    /** What `row` holds. `*` is all scalar columns, and `**` adds the vectors. */
-    columns?: Array<string> | undefined;
-    /** Run every way of every segment this many times. */
-    compare_rounds?: number | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** To page through the hits: `""` for the first page, then the `next` of the page before. */
-    cursor?: string | null | undefined;
-    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
-    depth?: number | undefined;
-    /** Prefer hits that differ from those before them. */
-    diverse?: Diversity | undefined;
-    /** The candidates that an index keeps. */
-    effort?: number | null | undefined;
-    /** Compare with every row. */
-    exact?: boolean | undefined;
-    /** Count them by these too. */
-    facets?: Array<Facet> | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
-    formula?: string | null | undefined;
-    /** How the rankings by words and by a vector are fused. Default: `rrf`. */
-    fuse?: "rrf" | "min_max" | "dbsf" | "arctan" | null | undefined;
-    /** Find `k` groups by this column, or by a path such as `meta.brand`. */
-    group_by?: string | undefined;
-    /** The rows of each group. Default: 1. */
-    group_size?: number | undefined;
-    /** Say where the words stand. It adds the searched texts to `row`. */
-    highlight?: boolean | undefined;
-    /** The id of a row, to find rows like it. The row itself is among them. */
-    id?: string | number | null | undefined;
-    /** The score at which hits begin. */
-    inner_radius?: number | null | undefined;
-    /** How many hits. Default: 10. */
-    k?: number | null | undefined;
-    /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** Rows and vectors that the hits should be like. These rows are not among them. */
-    like?: Examples | null | undefined;
-    /** How these examples become a search. Default: `average`. */
-    like_method?: "average" | "best" | "sum" | null | undefined;
-    /** The same as a share, from 0 to 100. */
-    min_percent?: number | null | undefined;
-    /** The mean recall to reach. Default: that of the column, or 0.95. */
-    min_recall?: number | null | undefined;
-    /** How many of the different words a row needs. Default: 1. */
-    min_words?: number | null | undefined;
-    /** How many of the nearest rows to skip. */
-    offset?: number | undefined;
-    /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
-    order_by?: Array<string> | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** Take the last word of the text as a prefix, as while somebody types. */
-    prefix?: boolean | undefined;
-    /** A tree of stages, in place of all these. */
-    query?: Stage | null | undefined;
-    /** The score at which hits end. */
-    radius?: number | null | undefined;
-    /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
-    rerank?: string | null | undefined;
-    /** The columns that it reads. Default: those of the text index. */
-    rerank_columns?: Array<string> | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Leave out an example that is not there or has no vector. */
-    skip_missing?: boolean | undefined;
-    /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
-    snippets?: number | undefined;
-    /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
-    syntax?: boolean | undefined;
-    /** Words to rank by. With `vector`, `id`, `about` or `like`, both rankings are fused. */
-    text?: string | null | undefined;
-    /** The text index, if not the default one. */
-    text_index?: string | null | undefined;
-    /** The weight of the words in that fusion. Default: 1. */
-    text_weight?: number | null | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-    /** Count all matches. */
-    total?: boolean | undefined;
-    /** Let words of 5 letters have one typo, and words of 9 letters two. */
-    typos?: boolean | undefined;
-    /** Rows and vectors that the hits should be unlike. */
-    unlike?: Examples | null | undefined;
-    /** A dense or sparse vector, or a list of vectors, to search for. */
-    vector?: Vector | null | undefined;
-    /** The vector column, if not the default one. */
-    vector_column?: string | null | undefined;
-    /** The id of a row. The plan then says how each stage treats it. */
-    why?: string | number | null | undefined;
-  }; answer: plain_ExplainResponse };
+  "POST /v1/collections/{collection}/explain": { request: ExplainRequest; answer: plain_ExplainResponse };
   /** Streams the rows as they were when the request began. It needs the right `read`. */
-  "POST /v1/collections/{collection}/export": { request: {
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** How the vectors of the answer are written. Default: `numbers`. */
-    encoding?: "numbers" | "base64" | null | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-  }; answer: {
-    /** How many rows follow. */
-    count: number;
-    /** Where `changes` goes on from exactly these rows. */
-    cursor: string | null;
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-    types: { [key: string]: string };
-  } | {
-    rows: Array<Row>;
-  } };
+  "POST /v1/collections/{collection}/export": { request: ExportRequest; answer: ExportResponse };
   /** Seals the growing segments. It needs the right `write`. */
-  "POST /v1/collections/{collection}/flush": { request: {
-    /** Also wait until every segment has its index. */
-    wait_indexed?: boolean | undefined;
-  }; answer: {
-    sealed_segments: number;
-  } };
+  "POST /v1/collections/{collection}/flush": { request: FlushRequest; answer: FlushResponse };
   /** Reads rows by their ids. Ids that do not exist are left out. It needs the right `read`. */
-  "POST /v1/collections/{collection}/get": { request: {
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** The columns of each row. `*`, the default, is all scalar columns, and `**` adds the vectors. */
-    columns?: Array<string> | null | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** How the vectors of the answer are written. Default: `numbers`. */
-    encoding?: "numbers" | "base64" | null | undefined;
-    /** The rows to read. */
-    ids: Array<string | number>;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-    /** Also return the version of each row, for a write on that condition. */
-    with_versions?: boolean | undefined;
-  }; answer: {
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-    rows: Array<Row>;
-    /** The type of `id` and of each column. */
-    types: { [key: string]: string };
-    /** With `with_versions`: one for each row. */
-    versions?: Array<string> | null | undefined;
-  } };
+  "POST /v1/collections/{collection}/get": { request: GetRequest; answer: GetResponse };
   /** Adds rows. Those whose ids exist are skipped. It needs the right `write`. */
-  "POST /v1/collections/{collection}/insert": { request: {
-    /** Objects with `id` and the columns. A column that is left out gets its default, or null. */
-    rows: Array<Row>;
-    /** Milliseconds until the caller gives up. A write that timed out may still happen. */
-    timeout_ms?: number | undefined;
-  }; answer: {
-    /** The places in `rows`, from 0, of those that were skipped. */
-    already_exists: Array<number>;
-    /** It is left out if the only copy has applied the write. */
-    copies?: Copies | null | undefined;
-    inserted: number;
-    positions: Array<Position>;
-  } };
+  "POST /v1/collections/{collection}/insert": { request: InsertRequest; answer: InsertResponse };
   /** Reads the rows that pass a filter, page by page. It needs the right `read`. */
-  "POST /v1/collections/{collection}/scroll": { request: {
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** The columns of each row. `*`, the default, is all scalar columns, and `**` adds the vectors. */
-    columns?: Array<string> | null | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** The `next` of the page before. */
-    cursor?: string | undefined;
-    /** Whether the largest values come first. */
-    descending?: boolean | undefined;
-    /** How the vectors of the answer are written. Default: `numbers`. */
-    encoding?: "numbers" | "base64" | null | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The rows of a page. Default: 100. */
-    limit?: number | undefined;
-    /** A column or `id` to sort by. Default: an order that writes do not change. */
-    order_by?: string | null | undefined;
-    /** About the most bytes of a page, before it becomes JSON. */
-    page_bytes?: number | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-  }; answer: {
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** The `cursor` of the next page, or null after the last. */
-    next: string | null;
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-    rows: Array<Row>;
-    /** The type of `id` and of each column. */
-    types: { [key: string]: string };
-    /** With `with_versions`: one for each row. */
-    versions?: Array<string> | null | undefined;
-  } };
+  "POST /v1/collections/{collection}/scroll": { request: ScrollRequest; answer: ScrollResponse };
   /** Finds the rows nearest to words, to a vector or to another row. It needs the right `read`. */
-  "POST /v1/collections/{collection}/search": { request: {
-    /** A text to search for by its meaning. The model of the vector column embeds it. */
-    about?: string | null | undefined;
-    /** Whether a row needs all words. */
-    all_words?: boolean | undefined;
-    /** Accept an answer from the result cache. */
-    allow_cached?: boolean | undefined;
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** What `row` holds. `*` is all scalar columns, and `**` adds the vectors. */
-    columns?: Array<string> | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** To page through the hits: `""` for the first page, then the `next` of the page before. */
-    cursor?: string | null | undefined;
-    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
-    depth?: number | undefined;
-    /** Prefer hits that differ from those before them. */
-    diverse?: Diversity | undefined;
-    /** The candidates that an index keeps. */
-    effort?: number | null | undefined;
-    /** How the vectors of the answer are written. Default: `numbers`. */
-    encoding?: "numbers" | "base64" | null | undefined;
-    /** Compare with every row. */
-    exact?: boolean | undefined;
-    /** Count them by these too. */
-    facets?: Array<Facet> | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
-    formula?: string | null | undefined;
-    /** How the rankings by words and by a vector are fused. Default: `rrf`. */
-    fuse?: "rrf" | "min_max" | "dbsf" | "arctan" | null | undefined;
-    /** Find `k` groups by this column, or by a path such as `meta.brand`. */
-    group_by?: string | undefined;
-    /** The rows of each group. Default: 1. */
-    group_size?: number | undefined;
-    /** Say where the words stand. It adds the searched texts to `row`. */
-    highlight?: boolean | undefined;
-    /** The id of a row, to find rows like it. The row itself is among them. */
-    id?: string | number | null | undefined;
-    /** The score at which hits begin. */
-    inner_radius?: number | null | undefined;
-    /** How many hits. Default: 10. */
-    k?: number | null | undefined;
-    /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** Rows and vectors that the hits should be like. These rows are not among them. */
-    like?: Examples | null | undefined;
-    /** How these examples become a search. Default: `average`. */
-    like_method?: "average" | "best" | "sum" | null | undefined;
-    /** The same as a share, from 0 to 100. */
-    min_percent?: number | null | undefined;
-    /** The mean recall to reach. Default: that of the column, or 0.95. */
-    min_recall?: number | null | undefined;
-    /** How many of the different words a row needs. Default: 1. */
-    min_words?: number | null | undefined;
-    /** How many of the nearest rows to skip. */
-    offset?: number | undefined;
-    /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
-    order_by?: Array<string> | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** Take the last word of the text as a prefix, as while somebody types. */
-    prefix?: boolean | undefined;
-    /** A tree of stages, in place of all these. */
-    query?: Stage | null | undefined;
-    /** The score at which hits end. */
-    radius?: number | null | undefined;
-    /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
-    rerank?: string | null | undefined;
-    /** The columns that it reads. Default: those of the text index. */
-    rerank_columns?: Array<string> | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Leave out an example that is not there or has no vector. */
-    skip_missing?: boolean | undefined;
-    /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
-    snippets?: number | undefined;
-    /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
-    syntax?: boolean | undefined;
-    /** Words to rank by. With `vector`, `id`, `about` or `like`, both rankings are fused. */
-    text?: string | null | undefined;
-    /** The text index, if not the default one. */
-    text_index?: string | null | undefined;
-    /** The weight of the words in that fusion. Default: 1. */
-    text_weight?: number | null | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-    /** Count all matches. */
-    total?: boolean | undefined;
-    /** Let words of 5 letters have one typo, and words of 9 letters two. */
-    typos?: boolean | undefined;
-    /** Rows and vectors that the hits should be unlike. */
-    unlike?: Examples | null | undefined;
-    /** A dense or sparse vector, or a list of vectors, to search for. */
-    vector?: Vector | null | undefined;
-    /** The vector column, if not the default one. */
-    vector_column?: string | null | undefined;
-  }; answer: {
-    /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */
-    ended_by_depth?: boolean | null | undefined;
-    /** One for each of the request's. */
-    facets?: Array<{
-      column: string;
-      /** All different values, also those past the limit. */
-      value_count: number;
-      values: Array<{
-        count: number;
-        /** The bound that a range includes, and the one before which it ends. An open end is null. */
-        range?: Array<unknown> | null | undefined;
-        /** Null for a range. */
-        value: unknown;
-      }>;
-    }> | undefined;
-    /** Nearest first. */
-    hits: Array<Hit>;
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** Which way the scores point. */
-    nearer: "higher" | "lower";
-    /** With `cursor`: that of the next page, or null after the last. */
-    next: string | null;
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-    report: plain_SearchReport;
-    /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
-    total?: number | null | undefined;
-    /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
-    total_is_bounded?: boolean | null | undefined;
-    /** The type of `id` and of each column. */
-    types: { [key: string]: string };
-  } };
+  "POST /v1/collections/{collection}/search": { request: SearchRequest; answer: SearchResponse };
   /** Makes many searches with the same options. It needs the right `read`. */
-  "POST /v1/collections/{collection}/search_batch": { request: {
-    /** In place of `vectors`: a text for each search, which the column's model embeds. */
-    abouts?: Array<string> | null | undefined;
-    /** Whether a row needs all words. */
-    all_words?: boolean | undefined;
-    /** Accept an answer from the result cache. */
-    allow_cached?: boolean | undefined;
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** What `row` holds. `*` is all scalar columns, and `**` adds the vectors. */
-    columns?: Array<string> | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
-    depth?: number | undefined;
-    /** Prefer hits that differ from those before them. */
-    diverse?: Diversity | undefined;
-    /** The candidates that an index keeps. */
-    effort?: number | null | undefined;
-    /** How the vectors of the answer are written. Default: `numbers`. */
-    encoding?: "numbers" | "base64" | null | undefined;
-    /** Compare with every row. */
-    exact?: boolean | undefined;
-    /** Count them by these too. */
-    facets?: Array<Facet> | undefined;
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
-    formula?: string | null | undefined;
-    /** How the rankings by words and by a vector are fused. Default: `rrf`. */
-    fuse?: "rrf" | "min_max" | "dbsf" | "arctan" | null | undefined;
-    /** Find `k` groups by this column, or by a path such as `meta.brand`. */
-    group_by?: string | undefined;
-    /** The rows of each group. Default: 1. */
-    group_size?: number | undefined;
-    /** Say where the words stand. It adds the searched texts to `row`. */
-    highlight?: boolean | undefined;
-    /** The score at which hits begin. */
-    inner_radius?: number | null | undefined;
-    /** How many hits. Default: 10. */
-    k?: number | null | undefined;
-    /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The same as a share, from 0 to 100. */
-    min_percent?: number | null | undefined;
-    /** The mean recall to reach. Default: that of the column, or 0.95. */
-    min_recall?: number | null | undefined;
-    /** How many of the different words a row needs. Default: 1. */
-    min_words?: number | null | undefined;
-    /** How many of the nearest rows to skip. */
-    offset?: number | undefined;
-    /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
-    order_by?: Array<string> | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** Take the last word of the text as a prefix, as while somebody types. */
-    prefix?: boolean | undefined;
-    /** A tree of stages for each search, in place of these three. */
-    queries?: Array<Stage> | null | undefined;
-    /** The score at which hits end. */
-    radius?: number | null | undefined;
-    /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
-    rerank?: string | null | undefined;
-    /** The columns that it reads. Default: those of the text index. */
-    rerank_columns?: Array<string> | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
-    snippets?: number | undefined;
-    /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
-    syntax?: boolean | undefined;
-    /** The text index, if not the default one. */
-    text_index?: string | null | undefined;
-    /** The weight of the words in that fusion. Default: 1. */
-    text_weight?: number | null | undefined;
-    /** Words for each search. With `vectors` or `abouts`, each is fused with its vector. */
-    texts?: Array<string> | null | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-    /** Count all matches. */
-    total?: boolean | undefined;
-    /** Let words of 5 letters have one typo, and words of 9 letters two. */
-    typos?: boolean | undefined;
-    /** The vector column, if not the default one. */
-    vector_column?: string | null | undefined;
-    /** A vector for each search. */
-    vectors?: Array<Vector> | null | undefined;
-  }; answer: {
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** Which way the scores point. */
-    nearer: "higher" | "lower";
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-    report: plain_SearchReport;
-    /** One for each search, in their order. */
-    results: Array<{
-      /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */
-      ended_by_depth?: boolean | null | undefined;
-      /** One for each of the request's. */
-      facets?: Array<{
-        column: string;
-        /** All different values, also those past the limit. */
-        value_count: number;
-        values: Array<{
-          count: number;
-          /** The bound that a range includes, and the one before which it ends. An open end is null. */
-          range?: Array<unknown> | null | undefined;
-          /** Null for a range. */
-          value: unknown;
-        }>;
-      }> | undefined;
-      /** Nearest first. */
-      hits: Array<Hit>;
-      /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
-      total?: number | null | undefined;
-      /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
-      total_is_bounded?: boolean | null | undefined;
-    }>;
-    /** The type of `id` and of each column. */
-    types: { [key: string]: string };
-  } };
+  "POST /v1/collections/{collection}/search_batch": { request: SearchBatchRequest; answer: SearchBatchResponse };
   /** Lists the tenants of a collection with a shard key, page by page. It needs the right `read`. */
-  "POST /v1/collections/{collection}/tenants": { request: {
-    /** The page begins behind this key: the `next` of the page before. */
-    after?: string | number | null | undefined;
-    /** How a replica is chosen. */
-    balance?: "least" | "round_robin" | "hash" | null | undefined;
-    /** How fresh the answer must be. Default: `strong`. */
-    consistency?: "strong" | "session" | "bounded" | "eventual" | null | undefined;
-    /** The tenants of a page. Default: 1,000. */
-    limit?: number | undefined;
-    /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
-    partial_ok?: boolean | undefined;
-    /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
-    session?: Array<{
-      index: string | number;
-      shard: string | number;
-    }> | undefined;
-    /** Milliseconds until the caller gives up. */
-    timeout_ms?: number | undefined;
-  }; answer: {
-    /** With `partial_ok`: a line for each part that the answer lacks. */
-    missing_rows?: Array<string> | undefined;
-    /** The `after` of the next page, or null after the last. */
-    next: string | null;
-    /** In a cluster: how far each shard was when it was read. */
-    read_at?: Array<Position> | undefined;
-    /** In the order of their keys. */
-    tenants: Array<{
-      /** An estimate of the bytes of its vectors and other values. */
-      bytes: number;
-      key: string;
-      rows: number;
-      shard: string;
-    }>;
-    /** The type of `key`. */
-    types: { [key: string]: string };
-  } };
+  "POST /v1/collections/{collection}/tenants": { request: TenantsRequest; answer: TenantsResponse };
   /** Sets some columns of the given rows, or of all that pass a filter. It needs the right `write`. */
-  "POST /v1/collections/{collection}/update": { request: {
-    /** A condition, such as `price < {max} and category in ["a", "b"]`. */
-    filter?: string | null | undefined;
-    /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
-    key?: string | number | null | undefined;
-    /** The values of the `{names}` in the condition. They are never read as its text. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** Objects with `id` and the same columns. A shard key among them stands for `key`. */
-    rows?: Array<Row> | null | undefined;
-    /** Milliseconds until the caller gives up. A write that timed out may still happen. */
-    timeout_ms?: number | undefined;
-    /** In place of `rows`: the values for all rows that pass `filter`. */
-    values?: Row | null | undefined;
-    /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
-    versions?: Array<string> | undefined;
-  }; answer: {
-    /** It is left out if the only copy has applied the write. */
-    copies?: Copies | null | undefined;
-    /** The places in `rows`, from 0, of those that do not exist, do not pass the filter or have another version. */
-    missing: Array<number>;
-    positions: Array<Position>;
-    updated: number;
-  } };
+  "POST /v1/collections/{collection}/update": { request: UpdateRequest; answer: UpdateResponse };
   /** Adds rows, or replaces the whole rows of the same ids. It needs the right `write`. */
-  "POST /v1/collections/{collection}/upsert": { request: {
-    /** An existing row is replaced only if it passes this filter. */
-    condition?: string | null | undefined;
-    /** Skip rows whose ids are new. */
-    existing_only?: boolean | undefined;
-    /** The values of the `{names}` in the condition, or in `replace`. */
-    parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
-    /** The same write deletes the other rows that pass this filter, such as the old chunks of a document. */
-    replace?: string | null | undefined;
-    /** Objects with `id` and the columns. A column that is left out gets its default, or null. */
-    rows: Array<Row>;
-    /** Milliseconds until the caller gives up. A write that timed out may still happen. */
-    timeout_ms?: number | undefined;
-    /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
-    versions?: Array<string> | undefined;
-  }; answer: {
-    /** It is left out if the only copy has applied the write. */
-    copies?: Copies | null | undefined;
-    /** With `replace`: the other rows that were deleted. */
-    deleted?: number | null | undefined;
-    inserted: number;
-    /** The places in `rows`, from 0, of those that were skipped. */
-    left_out: Array<number>;
-    positions: Array<Position>;
-    replaced: number;
-  } };
+  "POST /v1/collections/{collection}/upsert": { request: UpsertRequest; answer: UpsertResponse };
 }
 
 export interface Calls {
@@ -1052,6 +219,103 @@ export interface Streams {
   "Snapshots/VerifySnapshot": { request: vicinal_v1_VerifySnapshotRequest; answer: vicinal_v1_VerifySnapshotResponse };
 }
 
+export type AggregateRequest = {
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** Such as `avg(price)`, with `count`, `min`, `max`, `sum` or `avg`. `count(*)` is always there. */
+  figures?: Array<string> | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** Columns, paths such as `meta.brand`, or units of a timestamp from `second(created)` to `year(created)`. */
+  group_by?: Array<string> | undefined;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The most groups to return. Default: 100. */
+  limit?: number | undefined;
+  /** Which groups come first. Default: `count`, those with the most rows. */
+  order?: GroupOrder | null | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** Reverse that order: the fewest rows first, or descending keys. Nulls still come last. */
+  reversed?: boolean | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+};
+
+/** What the answer of every read ends with. */
+export type AggregateResponse = {
+  /** The rows that pass. */
+  count: number;
+  /** All groups, also those past the limit. */
+  group_count: number;
+  /** Each has the texts of `group_by` and `figures` as its keys, and `count(*)`. */
+  groups: Array<Row>;
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+  /** The types of the keys of a group, but for counts. */
+  types: { [key: string]: string };
+};
+
+export type AnalyzeRequest = {
+  /** The text index, if not the default one. */
+  index?: string | undefined;
+  text: string;
+};
+
+export type Balance = "least" | "round_robin" | "hash";
+
+export type ChangedRows = {
+  /** Whether the rows are gone, or no longer pass. They then have only `id` and the shard key. */
+  is_deleted: boolean;
+  position: Position;
+  rows: Array<Row>;
+  time: string;
+};
+
+export type ChangesRequest = {
+  /** Begin so many milliseconds before now, by the server's clock. */
+  ago_ms?: number | null | undefined;
+  /** The columns of written rows. Default: all. */
+  columns?: Array<string> | undefined;
+  /** From the page before, an export or a snapshot. Default: the feed begins now. */
+  cursor?: string | undefined;
+  /** How the vectors of the answer are written. Default: `numbers`. */
+  encoding?: Encoding | null | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Begin after this timestamp. */
+  since?: string | null | undefined;
+  /** If nothing has changed, wait so long for a change. At most 60,000. */
+  wait_ms?: number | undefined;
+};
+
+export type ChangesResponse = {
+  /** Earlier rows have their defaults in these, even if a dropped column had the same name. */
+  added_columns: Array<string>;
+  /** Those of one id come in order. */
+  changes: Array<ChangedRows>;
+  /** Where the next page begins. */
+  cursor: string;
+  /** Whether every write has come that was acknowledged before this request. */
+  is_caught_up: boolean;
+  /** The type of `id` and of each column of the collection. */
+  types: { [key: string]: string };
+};
+
+export type Consistency = "strong" | "session" | "bounded" | "eventual";
+
 /** How safe a write was when it was acknowledged, in the shard with the fewest copies. */
 export type Copies = {
   /** With `replication: async`: some shard has not applied it yet, and is missing from the counts. */
@@ -1061,15 +325,139 @@ export type Copies = {
   voters: number;
 };
 
+export type CountRequest = {
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+};
+
+/** What the answer of every read ends with. */
+export type CountResponse = {
+  count: number;
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+};
+
+export type Declaration = {
+  /** Whether a shard splits by itself when it grows too large. Default: false. */
+  auto_split?: boolean | null | undefined;
+  /** Its name, if the path has none. */
+  collection?: string | null | undefined;
+  /** The scalar columns. */
+  columns?: Array<ScalarColumn> | undefined;
+  /** Its database, if the address names none. */
+  database?: string | null | undefined;
+  /** The text index of searches that name none. */
+  default_text?: string | undefined;
+  /** The vector column of searches that name none. */
+  default_vector?: string | undefined;
+  /** A shard of a far collection stays near until its vectors have this size. */
+  far_above_bytes?: number | null | undefined;
+  /** The type of the ids. Default: `int64`. */
+  id?: "int64" | "string" | undefined;
+  /** Further copies, which answer reads and do not vote. */
+  readers?: number | undefined;
+  /** The voting copies of each shard: 1, 3, 5 or 7. Default: the nodes, at most 3. */
+  replicas?: number | null | undefined;
+  /** When a write is acknowledged. Default: `quorum`. */
+  replication?: "quorum" | "sync" | "async" | undefined;
+  /** When a growing segment is sealed. */
+  segments?: SegmentLimits | null | undefined;
+  /** The column of strings or integers that names each row's tenant. It is fixed once the collection exists. */
+  shard_key?: string | null | undefined;
+  /** The shards that the rows are spread over. Raising it splits shards. Default: 1. */
+  shards?: number | null | undefined;
+  /** The size from which it does. Default: 64 GiB. */
+  split_above_bytes?: number | null | undefined;
+  /** With `sync`: whether a write fails if a voter lacks it by then. Default: false. */
+  sync_strict?: boolean | null | undefined;
+  /** With `sync`: how long a write waits for the last voters. Default: 1,000. */
+  sync_wait_ms?: number | null | undefined;
+  /** The text indexes. Default: those that the collection has. */
+  texts?: Array<TextIndex> | null | undefined;
+  /** Where sealed vectors live. */
+  tier?: "near" | "far" | undefined;
+  /** Milliseconds until the caller gives up. A write that timed out may still happen. */
+  timeout_ms?: number | undefined;
+  /** Lets rows expire. */
+  ttl?: Ttl | null | undefined;
+  /** The columns of dense and sparse vectors, and of lists of vectors. */
+  vectors?: Array<VectorColumn> | undefined;
+};
+
+export type DeleteRequest = {
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** The rows to delete. Ids that do not exist are ignored. */
+  ids?: Array<Id> | null | undefined;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Milliseconds until the caller gives up. A write that timed out may still happen. */
+  timeout_ms?: number | undefined;
+  /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
+  versions?: Array<string> | undefined;
+};
+
+/** What the answer of every write ends with. */
+export type DeleteResponse = {
+  /** It is left out if the only copy has applied the write. */
+  copies?: Copies | null | undefined;
+  deleted: number;
+  /** With `versions`: the places in `ids`, from 0, of those that have not that version. */
+  left_out?: Array<number> | null | undefined;
+  positions: Array<Position>;
+};
+
+export type DescribeResponse = (plain_DescribeCollectionResponse) & ({
+  declaration?: Declaration | undefined;
+  types: { [key: string]: string };
+});
+
 /** How much rows should differ, from 0 to 1. `true` is 0.5. */
-export type Diversity = boolean | number | {
+export type Diversity = boolean | number | DiversityOptions;
+
+export type DiversityOptions = {
   column?: string | undefined;
   diversity?: number | undefined;
 };
 
+export type DropTenantRequest = {
+  /** The tenant. One without rows is no error. */
+  key: Id;
+  /** Milliseconds until the caller gives up. A write that timed out may still happen. */
+  timeout_ms?: number | undefined;
+};
+
+/** What the answer of every write ends with. */
+export type DropTenantResponse = {
+  /** It is left out if the only copy has applied the write. */
+  copies?: Copies | null | undefined;
+  deleted: number;
+  /** With `versions`: the places in `ids`, from 0, of those that have not that version. */
+  left_out?: Array<number> | null | undefined;
+  positions: Array<Position>;
+};
+
 export type Embed = {
   /** The column of strings that is embedded, or several. */
-  from: string | Array<string>;
+  from: EmbedSources;
   /** Its name in the server's configuration. */
   model: string;
   /** Its name at its endpoint. Default: that of the configuration. */
@@ -1080,28 +468,192 @@ export type Embed = {
   row_prefix?: string | null | undefined;
 };
 
+export type EmbedSources = string | Array<string>;
+
+/** How the vectors of an answer are written. */
+export type Encoding = "numbers" | "base64";
+
 /** Why a request failed. */
 export type Error = {
   /** The code of gRPC in lower case, such as `not_found`. */
   code: string;
   /** Further facts, as encoded protobuf messages. */
-  details: Array<{
-    /** The name of the message, such as `google.rpc.RetryInfo`. */
-    type: string;
-    /** The message in base64. */
-    value: string;
-  }>;
+  details: Array<ErrorDetail>;
   /** If a cursor or a moment is out of reach: the earliest time in reach, in microseconds since 1970. */
   earliest_us?: string | null | undefined;
   /** The cause, and the way out. */
   message: string;
 };
 
+export type ErrorDetail = {
+  /** The name of the message, such as `google.rpc.RetryInfo`. */
+  type: string;
+  /** The message in base64. */
+  value: string;
+};
+
 /** An id, or a list of ids and vectors. A text among them is an id. */
-export type Examples = string | number | Array<string | number | Array<unknown> | { [key: string]: unknown }>;
+export type Examples = string | number | Array<unknown>;
+
+export type ExplainRequest = {
+  /** A text to search for by its meaning. The model of the vector column embeds it. */
+  about?: string | null | undefined;
+  /** Whether a row needs all words. */
+  all_words?: boolean | undefined;
+  /** Accept an answer from the result cache. */
+  allow_cached?: boolean | undefined;
+  /** Also run the search, and measure it. */
+  analyze?: boolean | undefined;
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** Plan the search as one of a batch of this size. */
+  batch_queries?: number | undefined;
+  /** What `row` holds. `*` is all scalar columns, and `**` adds the vectors. */
+  columns?: Array<string> | undefined;
+  /** Run every way of every segment this many times. */
+  compare_rounds?: number | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** To page through the hits: `""` for the first page, then the `next` of the page before. */
+  cursor?: string | null | undefined;
+  /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
+  depth?: number | undefined;
+  /** Prefer hits that differ from those before them. */
+  diverse?: Diversity | undefined;
+  /** The candidates that an index keeps. */
+  effort?: number | null | undefined;
+  /** Compare with every row. */
+  exact?: boolean | undefined;
+  /** Count them by these too. */
+  facets?: Array<Facet> | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
+  formula?: string | null | undefined;
+  /** How the rankings by words and by a vector are fused. Default: `rrf`. */
+  fuse?: Fusion | null | undefined;
+  /** Find `k` groups by this column, or by a path such as `meta.brand`. */
+  group_by?: string | undefined;
+  /** The rows of each group. Default: 1. */
+  group_size?: number | undefined;
+  /** Say where the words stand. It adds the searched texts to `row`. */
+  highlight?: boolean | undefined;
+  /** The id of a row, to find rows like it. The row itself is among them. */
+  id?: Id | null | undefined;
+  /** The score at which hits begin. */
+  inner_radius?: number | null | undefined;
+  /** How many hits. Default: 10. */
+  k?: number | null | undefined;
+  /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** Rows and vectors that the hits should be like. These rows are not among them. */
+  like?: Examples | null | undefined;
+  /** How these examples become a search. Default: `average`. */
+  like_method?: LikeMethod | null | undefined;
+  /** The same as a share, from 0 to 100. */
+  min_percent?: number | null | undefined;
+  /** The mean recall to reach. Default: that of the column, or 0.95. */
+  min_recall?: number | null | undefined;
+  /** How many of the different words a row needs. Default: 1. */
+  min_words?: number | null | undefined;
+  /** How many of the nearest rows to skip. */
+  offset?: number | undefined;
+  /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+  order_by?: Array<string> | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** Take the last word of the text as a prefix, as while somebody types. */
+  prefix?: boolean | undefined;
+  /** A tree of stages, in place of all these. */
+  query?: Stage | null | undefined;
+  /** The score at which hits end. */
+  radius?: number | null | undefined;
+  /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
+  rerank?: string | null | undefined;
+  /** The columns that it reads. Default: those of the text index. */
+  rerank_columns?: Array<string> | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Leave out an example that is not there or has no vector. */
+  skip_missing?: boolean | undefined;
+  /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
+  snippets?: number | undefined;
+  /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
+  syntax?: boolean | undefined;
+  /** Words to rank by. With `vector`, `id`, `about` or `like`, both rankings are fused. */
+  text?: string | null | undefined;
+  /** The text index, if not the default one. */
+  text_index?: string | null | undefined;
+  /** The weight of the words in that fusion. Default: 1. */
+  text_weight?: number | null | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+  /** Count all matches. */
+  total?: boolean | undefined;
+  /** Let words of 5 letters have one typo, and words of 9 letters two. */
+  typos?: boolean | undefined;
+  /** Rows and vectors that the hits should be unlike. */
+  unlike?: Examples | null | undefined;
+  /** A dense or sparse vector, or a list of vectors, to search for. */
+  vector?: Vector | null | undefined;
+  /** The vector column, if not the default one. */
+  vector_column?: string | null | undefined;
+  /** The id of a row. The plan then says how each stage treats it. */
+  why?: Id | null | undefined;
+};
+
+export type ExportPage = {
+  rows: Array<Row>;
+};
+
+export type ExportRequest = {
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** How the vectors of the answer are written. Default: `numbers`. */
+  encoding?: Encoding | null | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+};
+
+/** The first line has `count` and `types`, and the others have `rows`. */
+export type ExportResponse = ExportStart | ExportPage;
+
+/** What the answer of every read ends with. */
+export type ExportStart = {
+  /** How many rows follow. */
+  count: number;
+  /** Where `changes` goes on from exactly these rows. */
+  cursor: string | null;
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+  types: { [key: string]: string };
+};
 
 /** A column, a path such as `meta.brand`, a unit of time such as `month(created)`, or one of these with options. */
 export type Facet = string | FacetOptions;
+
+export type FacetCounts = {
+  column: string;
+  /** All different values, also those past the limit. */
+  value_count: number;
+  values: Array<FacetValue>;
+};
 
 /** Counts the matches by their values. */
 export type FacetOptions = {
@@ -1113,7 +665,74 @@ export type FacetOptions = {
   /** The most values. Default: 10. */
   limit?: number | undefined;
   /** Which values come first. Default: `count`, those with the most rows. */
-  order?: "count" | "key" | null | undefined;
+  order?: GroupOrder | null | undefined;
+};
+
+export type FacetValue = {
+  count: number;
+  /** The bound that a range includes, and the one before which it ends. An open end is null. */
+  range?: Array<unknown> | null | undefined;
+  /** Null for a range. */
+  value: unknown;
+};
+
+export type FlushRequest = {
+  /** Also wait until every segment has its index. */
+  wait_indexed?: boolean | undefined;
+};
+
+export type FlushResponse = {
+  sealed_segments: number;
+};
+
+export type Fusion = "rrf" | "min_max" | "dbsf" | "arctan";
+
+export type GetRequest = {
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** The columns of each row. `*`, the default, is all scalar columns, and `**` adds the vectors. */
+  columns?: Array<string> | null | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** How the vectors of the answer are written. Default: `numbers`. */
+  encoding?: Encoding | null | undefined;
+  /** The rows to read. */
+  ids: Array<Id>;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+  /** Also return the version of each row, for a write on that condition. */
+  with_versions?: boolean | undefined;
+};
+
+/** What the answer of every read ends with. */
+export type GetResponse = {
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+  rows: Array<Row>;
+  /** The type of `id` and of each column. */
+  types: { [key: string]: string };
+  /** With `with_versions`: one for each row. */
+  versions?: Array<string> | null | undefined;
+};
+
+export type GroupOrder = "count" | "key";
+
+export type Highlight = {
+  column: string;
+  /** The text's place in an array, or 0. */
+  item: number;
+  /** The start and the end of each word, in bytes of UTF-8. */
+  ranges: Array<[number,number]>;
+  /** With `snippets`: the part of the text that the ranges are in. */
+  snippet?: string | undefined;
 };
 
 /** A row that a search has found. */
@@ -1121,26 +740,38 @@ export type Hit = {
   /** With `group_by`: the value of that column. */
   group?: unknown | undefined;
   /** With `highlight`: the texts that have words of the search. */
-  highlights?: Array<{
-    column: string;
-    /** The text's place in an array, or 0. */
-    item: number;
-    /** The start and the end of each word, in bytes of UTF-8. */
-    ranges: Array<[number,number]>;
-    /** With `snippets`: the part of the text that the ranges are in. */
-    snippet?: string | undefined;
-  }> | undefined;
+  highlights?: Array<Highlight> | undefined;
   id: string;
   /** Across tenants it has the shard key too, since ids may repeat. */
   row: Row;
   score: number;
   /** The stages that handed the row up, by name. */
-  stages?: { [key: string]: {
-    /** From 1. */
-    rank: number;
-    score: number;
-  } } | undefined;
+  stages?: { [key: string]: StageRank } | undefined;
 };
+
+export type Id = string | number;
+
+export type InsertRequest = {
+  /** Objects with `id` and the columns. A column that is left out gets its default, or null. */
+  rows: Array<Row>;
+  /** Milliseconds until the caller gives up. A write that timed out may still happen. */
+  timeout_ms?: number | undefined;
+};
+
+/** What the answer of every write ends with. */
+export type InsertResponse = {
+  /** The places in `rows`, from 0, of those that were skipped. */
+  already_exists: Array<number>;
+  /** It is left out if the only copy has applied the write. */
+  copies?: Copies | null | undefined;
+  inserted: number;
+  positions: Array<Position>;
+};
+
+export type LikeMethod = "average" | "best" | "sum";
+
+/** Each is a bool, a number, a text, `{"timestamp": TEXT}`, or a list of these. */
+export type Parameters = { [key: string]: unknown };
 
 /** A place in the history of a shard. */
 export type Position = {
@@ -1162,6 +793,319 @@ export type ScalarColumn = {
   nullable?: boolean | undefined;
   type: "bool" | "int8" | "int16" | "int32" | "int64" | "float32" | "float64" | "string" | "timestamp" | "json" | "array<bool>" | "array<int8>" | "array<int16>" | "array<int32>" | "array<int64>" | "array<float32>" | "array<float64>" | "array<string>" | "array<timestamp>";
 };
+
+export type ScrollRequest = {
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** The columns of each row. `*`, the default, is all scalar columns, and `**` adds the vectors. */
+  columns?: Array<string> | null | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** The `next` of the page before. */
+  cursor?: string | undefined;
+  /** Whether the largest values come first. */
+  descending?: boolean | undefined;
+  /** How the vectors of the answer are written. Default: `numbers`. */
+  encoding?: Encoding | null | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The rows of a page. Default: 100. */
+  limit?: number | undefined;
+  /** A column or `id` to sort by. Default: an order that writes do not change. */
+  order_by?: string | null | undefined;
+  /** About the most bytes of a page, before it becomes JSON. */
+  page_bytes?: number | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+};
+
+/** What the answer of every read ends with. */
+export type ScrollResponse = {
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** The `cursor` of the next page, or null after the last. */
+  next: string | null;
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+  rows: Array<Row>;
+  /** The type of `id` and of each column. */
+  types: { [key: string]: string };
+  /** With `with_versions`: one for each row. */
+  versions?: Array<string> | null | undefined;
+};
+
+export type SearchBatchRequest = {
+  /** In place of `vectors`: a text for each search, which the column's model embeds. */
+  abouts?: Array<string> | null | undefined;
+  /** Whether a row needs all words. */
+  all_words?: boolean | undefined;
+  /** Accept an answer from the result cache. */
+  allow_cached?: boolean | undefined;
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** What `row` holds. `*` is all scalar columns, and `**` adds the vectors. */
+  columns?: Array<string> | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
+  depth?: number | undefined;
+  /** Prefer hits that differ from those before them. */
+  diverse?: Diversity | undefined;
+  /** The candidates that an index keeps. */
+  effort?: number | null | undefined;
+  /** How the vectors of the answer are written. Default: `numbers`. */
+  encoding?: Encoding | null | undefined;
+  /** Compare with every row. */
+  exact?: boolean | undefined;
+  /** Count them by these too. */
+  facets?: Array<Facet> | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
+  formula?: string | null | undefined;
+  /** How the rankings by words and by a vector are fused. Default: `rrf`. */
+  fuse?: Fusion | null | undefined;
+  /** Find `k` groups by this column, or by a path such as `meta.brand`. */
+  group_by?: string | undefined;
+  /** The rows of each group. Default: 1. */
+  group_size?: number | undefined;
+  /** Say where the words stand. It adds the searched texts to `row`. */
+  highlight?: boolean | undefined;
+  /** The score at which hits begin. */
+  inner_radius?: number | null | undefined;
+  /** How many hits. Default: 10. */
+  k?: number | null | undefined;
+  /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The same as a share, from 0 to 100. */
+  min_percent?: number | null | undefined;
+  /** The mean recall to reach. Default: that of the column, or 0.95. */
+  min_recall?: number | null | undefined;
+  /** How many of the different words a row needs. Default: 1. */
+  min_words?: number | null | undefined;
+  /** How many of the nearest rows to skip. */
+  offset?: number | undefined;
+  /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+  order_by?: Array<string> | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** Take the last word of the text as a prefix, as while somebody types. */
+  prefix?: boolean | undefined;
+  /** A tree of stages for each search, in place of these three. */
+  queries?: Array<Stage> | null | undefined;
+  /** The score at which hits end. */
+  radius?: number | null | undefined;
+  /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
+  rerank?: string | null | undefined;
+  /** The columns that it reads. Default: those of the text index. */
+  rerank_columns?: Array<string> | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
+  snippets?: number | undefined;
+  /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
+  syntax?: boolean | undefined;
+  /** The text index, if not the default one. */
+  text_index?: string | null | undefined;
+  /** The weight of the words in that fusion. Default: 1. */
+  text_weight?: number | null | undefined;
+  /** Words for each search. With `vectors` or `abouts`, each is fused with its vector. */
+  texts?: Array<string> | null | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+  /** Count all matches. */
+  total?: boolean | undefined;
+  /** Let words of 5 letters have one typo, and words of 9 letters two. */
+  typos?: boolean | undefined;
+  /** The vector column, if not the default one. */
+  vector_column?: string | null | undefined;
+  /** A vector for each search. */
+  vectors?: Array<Vector> | null | undefined;
+};
+
+/** What the answer of every read ends with. */
+export type SearchBatchResponse = {
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** Which way the scores point. */
+  nearer: "higher" | "lower";
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+  report: plain_SearchReport;
+  /** One for each search, in their order. */
+  results: Array<SearchResult>;
+  /** The type of `id` and of each column. */
+  types: { [key: string]: string };
+};
+
+export type SearchRequest = {
+  /** A text to search for by its meaning. The model of the vector column embeds it. */
+  about?: string | null | undefined;
+  /** Whether a row needs all words. */
+  all_words?: boolean | undefined;
+  /** Accept an answer from the result cache. */
+  allow_cached?: boolean | undefined;
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** What `row` holds. `*` is all scalar columns, and `**` adds the vectors. */
+  columns?: Array<string> | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** To page through the hits: `""` for the first page, then the `next` of the page before. */
+  cursor?: string | null | undefined;
+  /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
+  depth?: number | undefined;
+  /** Prefer hits that differ from those before them. */
+  diverse?: Diversity | undefined;
+  /** The candidates that an index keeps. */
+  effort?: number | null | undefined;
+  /** How the vectors of the answer are written. Default: `numbers`. */
+  encoding?: Encoding | null | undefined;
+  /** Compare with every row. */
+  exact?: boolean | undefined;
+  /** Count them by these too. */
+  facets?: Array<Facet> | undefined;
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** A number to rank the rows found by, highest first. It may read `score`, columns and `parameters`; after a fusion also `text_score` and `vector_score`. */
+  formula?: string | null | undefined;
+  /** How the rankings by words and by a vector are fused. Default: `rrf`. */
+  fuse?: Fusion | null | undefined;
+  /** Find `k` groups by this column, or by a path such as `meta.brand`. */
+  group_by?: string | undefined;
+  /** The rows of each group. Default: 1. */
+  group_size?: number | undefined;
+  /** Say where the words stand. It adds the searched texts to `row`. */
+  highlight?: boolean | undefined;
+  /** The id of a row, to find rows like it. The row itself is among them. */
+  id?: Id | null | undefined;
+  /** The score at which hits begin. */
+  inner_radius?: number | null | undefined;
+  /** How many hits. Default: 10. */
+  k?: number | null | undefined;
+  /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** Rows and vectors that the hits should be like. These rows are not among them. */
+  like?: Examples | null | undefined;
+  /** How these examples become a search. Default: `average`. */
+  like_method?: LikeMethod | null | undefined;
+  /** The same as a share, from 0 to 100. */
+  min_percent?: number | null | undefined;
+  /** The mean recall to reach. Default: that of the column, or 0.95. */
+  min_recall?: number | null | undefined;
+  /** How many of the different words a row needs. Default: 1. */
+  min_words?: number | null | undefined;
+  /** How many of the nearest rows to skip. */
+  offset?: number | undefined;
+  /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+  order_by?: Array<string> | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** Take the last word of the text as a prefix, as while somebody types. */
+  prefix?: boolean | undefined;
+  /** A tree of stages, in place of all these. */
+  query?: Stage | null | undefined;
+  /** The score at which hits end. */
+  radius?: number | null | undefined;
+  /** A reranker of the server's configuration. It scores the first rows for `text`, or else for `about`. */
+  rerank?: string | null | undefined;
+  /** The columns that it reads. Default: those of the text index. */
+  rerank_columns?: Array<string> | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Leave out an example that is not there or has no vector. */
+  skip_missing?: boolean | undefined;
+  /** Give each highlight a `snippet` of about so many characters, in the place of the whole texts. */
+  snippets?: number | undefined;
+  /** Read `"a phrase"`, `+must`, `-not`, `prefix*`, `column:word`, `OR` and brackets in the text. */
+  syntax?: boolean | undefined;
+  /** Words to rank by. With `vector`, `id`, `about` or `like`, both rankings are fused. */
+  text?: string | null | undefined;
+  /** The text index, if not the default one. */
+  text_index?: string | null | undefined;
+  /** The weight of the words in that fusion. Default: 1. */
+  text_weight?: number | null | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+  /** Count all matches. */
+  total?: boolean | undefined;
+  /** Let words of 5 letters have one typo, and words of 9 letters two. */
+  typos?: boolean | undefined;
+  /** Rows and vectors that the hits should be unlike. */
+  unlike?: Examples | null | undefined;
+  /** A dense or sparse vector, or a list of vectors, to search for. */
+  vector?: Vector | null | undefined;
+  /** The vector column, if not the default one. */
+  vector_column?: string | null | undefined;
+};
+
+/** What the answer of every read ends with. */
+export type SearchResponse = {
+  /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */
+  ended_by_depth?: boolean | null | undefined;
+  /** One for each of the request's. */
+  facets?: Array<FacetCounts> | undefined;
+  /** Nearest first. */
+  hits: Array<Hit>;
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** Which way the scores point. */
+  nearer: "higher" | "lower";
+  /** With `cursor`: that of the next page, or null after the last. */
+  next: string | null;
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+  report: plain_SearchReport;
+  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
+  total?: number | null | undefined;
+  /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
+  total_is_bounded?: boolean | null | undefined;
+  /** The type of `id` and of each column. */
+  types: { [key: string]: string };
+};
+
+export type SearchResult = {
+  /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */
+  ended_by_depth?: boolean | null | undefined;
+  /** One for each of the request's. */
+  facets?: Array<FacetCounts> | undefined;
+  /** Nearest first. */
+  hits: Array<Hit>;
+  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
+  total?: number | null | undefined;
+  /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
+  total_is_bounded?: boolean | null | undefined;
+};
+
+export type SegmentLimits = {
+  max_bytes?: number | undefined;
+  max_interval_s?: number | undefined;
+  max_rows?: number | undefined;
+};
+
+export type SessionPosition = {
+  index: Unsigned;
+  shard: Unsigned;
+};
+
+export type SparseVector = {
+  indices: Array<number>;
+  values: Array<number>;
+};
+
+export type SparseWeights = { [key: string]: number };
 
 /** A stage of a search. It has one of `text`, `about`, `vector`, `id`, `like`, `fuse`, `formula`, `diverse` and `rerank`. */
 export type Stage = {
@@ -1186,19 +1130,19 @@ export type Stage = {
   /** A number to rank the rows of its inputs by, highest first. It may read columns, `score`, and the stages below it by their names. */
   formula?: string | null | undefined;
   /** How the rankings of the inputs are fused. */
-  fuse?: "rrf" | "min_max" | "dbsf" | "arctan" | null | undefined;
+  fuse?: Fusion | null | undefined;
   /** A row whose vector is searched for. */
-  id?: string | number | null | undefined;
+  id?: Id | null | undefined;
   /** The text index, if not the default one. */
   index?: string | null | undefined;
   /** The stages whose rows it scores. */
   inputs?: Array<Stage> | undefined;
   /** The tenant of their ids, if the search has none. */
-  key?: string | number | null | undefined;
+  key?: Id | null | undefined;
   /** Rows and vectors that its rows should be like. No stage finds these rows. */
   like?: Examples | null | undefined;
   /** How these examples become a search. Default: `average`. */
-  method?: "average" | "best" | "sum" | null | undefined;
+  method?: LikeMethod | null | undefined;
   /** The same as a share, from 0 to 100. */
   min_percent?: number | null | undefined;
   /** The mean recall to reach. */
@@ -1210,7 +1154,7 @@ export type Stage = {
   /** Its name in the `stages` of a hit. */
   name?: string | undefined;
   /** The values of the `{names}` in `filter`, `scope` and `formula`. */
-  parameters?: { [key: string]: boolean | number | string | { [key: string]: unknown } | Array<unknown> } | null | undefined;
+  parameters?: Parameters | null | undefined;
   /** Take the last word as a prefix. */
   prefix?: boolean | undefined;
   /** The score at which its rows end. */
@@ -1237,6 +1181,55 @@ export type Stage = {
   weight?: number | null | undefined;
 };
 
+export type StageRank = {
+  /** From 1. */
+  rank: number;
+  score: number;
+};
+
+export type StopWords = string | Array<string> | { [key: string]: Array<string> };
+
+export type Synonym = Array<string> | { [key: string]: Array<string> };
+
+export type TenantSize = {
+  /** An estimate of the bytes of its vectors and other values. */
+  bytes: number;
+  key: string;
+  rows: number;
+  shard: string;
+};
+
+export type TenantsRequest = {
+  /** The page begins behind this key: the `next` of the page before. */
+  after?: Id | null | undefined;
+  /** How a replica is chosen. */
+  balance?: Balance | null | undefined;
+  /** How fresh the answer must be. Default: `strong`. */
+  consistency?: Consistency | null | undefined;
+  /** The tenants of a page. Default: 1,000. */
+  limit?: number | undefined;
+  /** Accept an answer that lacks shards or segments. `missing_rows` then names them. */
+  partial_ok?: boolean | undefined;
+  /** The `positions` of the caller's writes and the `read_at` of its reads, for `session`. */
+  session?: Array<SessionPosition> | undefined;
+  /** Milliseconds until the caller gives up. */
+  timeout_ms?: number | undefined;
+};
+
+/** What the answer of every read ends with. */
+export type TenantsResponse = {
+  /** With `partial_ok`: a line for each part that the answer lacks. */
+  missing_rows?: Array<string> | undefined;
+  /** The `after` of the next page, or null after the last. */
+  next: string | null;
+  /** In a cluster: how far each shard was when it was read. */
+  read_at?: Array<Position> | undefined;
+  /** In the order of their keys. */
+  tenants: Array<TenantSize>;
+  /** The type of `key`. */
+  types: { [key: string]: string };
+};
+
 export type TextIndex = {
   /** `fold`, the default, or `keep`. */
   accents?: string | undefined;
@@ -1254,18 +1247,79 @@ export type TextIndex = {
   /** `words`, the default, `code` or `products`. */
   split?: string | undefined;
   /** A language such as `english`, a list, or both as `{ english: [etc] }`. `[]` is none. */
-  stop_words?: string | Array<string> | { [key: string]: Array<string> } | null | undefined;
+  stop_words?: StopWords | null | undefined;
   /** Signs that count as letters, such as `+#`. Left out, this and the following keep their values. */
   symbols?: string | null | undefined;
   /** Each is a list of words that find each other, or `{ nyc: [new york] }` for one way. */
-  synonyms?: Array<Array<string> | { [key: string]: Array<string> }> | null | undefined;
+  synonyms?: Array<Synonym> | null | undefined;
+};
+
+export type Ttl = {
+  /** The timestamp column with the end of each row. */
+  column: string;
+};
+
+export type Unsigned = string | number;
+
+export type UpdateRequest = {
+  /** A condition, such as `price < {max} and category in ["a", "b"]`. */
+  filter?: string | null | undefined;
+  /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
+  key?: Id | null | undefined;
+  /** The values of the `{names}` in the condition. They are never read as its text. */
+  parameters?: Parameters | null | undefined;
+  /** Objects with `id` and the same columns. A shard key among them stands for `key`. */
+  rows?: Array<Row> | null | undefined;
+  /** Milliseconds until the caller gives up. A write that timed out may still happen. */
+  timeout_ms?: number | undefined;
+  /** In place of `rows`: the values for all rows that pass `filter`. */
+  values?: Row | null | undefined;
+  /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
+  versions?: Array<string> | undefined;
+};
+
+/** What the answer of every write ends with. */
+export type UpdateResponse = {
+  /** It is left out if the only copy has applied the write. */
+  copies?: Copies | null | undefined;
+  /** The places in `rows`, from 0, of those that do not exist, do not pass the filter or have another version. */
+  missing: Array<number>;
+  positions: Array<Position>;
+  updated: number;
+};
+
+export type UpsertRequest = {
+  /** An existing row is replaced only if it passes this filter. */
+  condition?: string | null | undefined;
+  /** Skip rows whose ids are new. */
+  existing_only?: boolean | undefined;
+  /** The values of the `{names}` in the condition, or in `replace`. */
+  parameters?: Parameters | null | undefined;
+  /** The same write deletes the other rows that pass this filter, such as the old chunks of a document. */
+  replace?: string | null | undefined;
+  /** Objects with `id` and the columns. A column that is left out gets its default, or null. */
+  rows: Array<Row>;
+  /** Milliseconds until the caller gives up. A write that timed out may still happen. */
+  timeout_ms?: number | undefined;
+  /** One for each row or id, from a get with `with_versions`. A row is written only if it still has that version. The empty text expects that there is no row. */
+  versions?: Array<string> | undefined;
+};
+
+/** What the answer of every write ends with. */
+export type UpsertResponse = {
+  /** It is left out if the only copy has applied the write. */
+  copies?: Copies | null | undefined;
+  /** With `replace`: the other rows that were deleted. */
+  deleted?: number | null | undefined;
+  inserted: number;
+  /** The places in `rows`, from 0, of those that were skipped. */
+  left_out: Array<number>;
+  positions: Array<Position>;
+  replaced: number;
 };
 
 /** Numbers, base64 of little-endian f32 or of bytes, a list of these, or a sparse vector. */
-export type Vector = Array<number> | string | Array<Array<number> | string> | {
-  indices: Array<number>;
-  values: Array<number>;
-} | { [key: string]: number };
+export type Vector = Array<number> | string | Array<Array<number> | string> | SparseVector | SparseWeights;
 
 export type VectorColumn = {
   /** Whether its metric may be changed later. It then keeps vectors exactly as given. */
@@ -1276,23 +1330,7 @@ export type VectorColumn = {
   element?: "f32" | "f16" | "bf16" | "i8" | "u8" | "binary" | undefined;
   /** The model that makes its vectors, or `none`. Default: the one that the column has. */
   embed?: Embed | "none" | undefined;
-  /** The index of sealed segments. By default the server chooses it. */
-  index?: {
-    codes?: "auto" | "none" | "sq8" | "sq4" | "rabitq" | "inlined" | undefined;
-    dimensions?: number | undefined;
-    ef_construction?: number | undefined;
-    engine?: "native" | "hnsw_rs" | "faiss" | undefined;
-    flat_below_rows?: number | undefined;
-    kind?: "AUTO" | "FLAT" | "IVF_FLAT" | "IVF_SQ8" | "IVF_PQ" | "IVF_RABITQ" | "SCANN" | "HNSW" | undefined;
-    layout?: "memory" | "paged" | undefined;
-    lists?: number | undefined;
-    m?: number | undefined;
-    memory_budget?: number | undefined;
-    min_recall?: number | undefined;
-    objective?: "latency" | "throughput" | "memory" | undefined;
-    pq_bits?: number | undefined;
-    pq_subvectors?: number | undefined;
-  } | undefined;
+  index?: VectorIndex | undefined;
   metric?: "l2" | "ip" | "cosine" | "hamming" | "jaccard" | undefined;
   /** Whether a row has a list of vectors, which is scored by MaxSim. It then has no index or model. */
   multi?: boolean | undefined;
@@ -1301,6 +1339,24 @@ export type VectorColumn = {
   nullable?: boolean | undefined;
   /** Whether its vectors are sparse. It then has no dimension, metric or index. */
   sparse?: boolean | undefined;
+};
+
+/** The index of sealed segments. By default the server chooses it. */
+export type VectorIndex = {
+  codes?: "auto" | "none" | "sq8" | "sq4" | "rabitq" | "inlined" | undefined;
+  dimensions?: number | undefined;
+  ef_construction?: number | undefined;
+  engine?: "native" | "hnsw_rs" | "faiss" | undefined;
+  flat_below_rows?: number | undefined;
+  kind?: "AUTO" | "FLAT" | "IVF_FLAT" | "IVF_SQ8" | "IVF_PQ" | "IVF_RABITQ" | "SCANN" | "HNSW" | undefined;
+  layout?: "memory" | "paged" | undefined;
+  lists?: number | undefined;
+  m?: number | undefined;
+  memory_budget?: number | undefined;
+  min_recall?: number | undefined;
+  objective?: "latency" | "throughput" | "memory" | undefined;
+  pq_bits?: number | undefined;
+  pq_subvectors?: number | undefined;
 };
 
 export type plain_AnalyzeResponse = {

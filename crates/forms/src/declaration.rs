@@ -61,7 +61,7 @@ pub struct Declaration<V, I> {
     vectors: Vec<VectorColumn<I>>,
     /// The vector column of searches that name none.
     #[serde(default)]
-    #[schemars(with = "String", extend("default" = ""))]
+    #[schemars(with = "String")]
     default_vector: Option<String>,
     /// The scalar columns.
     #[serde(default = "Vec::<ScalarColumn<V>>::new")]
@@ -71,7 +71,7 @@ pub struct Declaration<V, I> {
     texts: Option<Vec<TextIndex>>,
     /// The text index of searches that name none.
     #[serde(default)]
-    #[schemars(with = "String", extend("default" = ""))]
+    #[schemars(with = "String")]
     default_text: Option<String>,
     /// When a growing segment is sealed.
     segments: Option<Segments>,
@@ -81,7 +81,7 @@ pub struct Declaration<V, I> {
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[schemars(inline)]
+#[schemars(rename = "SegmentLimits")]
 struct Segments {
     max_rows: u64,
     max_bytes: u64,
@@ -90,7 +90,6 @@ struct Segments {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(inline)]
 struct Ttl {
     /// The timestamp column with the end of each row.
     column: String,

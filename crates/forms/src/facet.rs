@@ -30,6 +30,7 @@ pub struct FacetOptions {
     column: String,
     /// Ascending numbers or timestamps. The ranges before, between and behind them are counted.
     #[serde(default)]
+    #[schemars(with = "Vec<crate::schemas::AnyValue>")]
     bounds: Vec<Value>,
     /// The most values. Default: 10.
     #[serde(default)]
@@ -43,7 +44,6 @@ pub struct FacetOptions {
 #[expect(missing_docs, reason = "docs would make each name a schema of its own")]
 #[derive(Clone, Copy, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(inline)]
 pub enum GroupOrder {
     Count,
     Key,

@@ -31,7 +31,7 @@ impl<T: JsonSchema> JsonSchema for AnyCase<T> {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        T::json_schema(generator)
+        generator.subschema_for::<T>()
     }
 }
 

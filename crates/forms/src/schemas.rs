@@ -2,14 +2,13 @@
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 /// The values of the `{names}` in a condition.
-pub type Parameters = Option<BTreeMap<String, Parameter>>;
+pub type Parameters = Option<ParameterValues>;
 
-/// Types that stand only for their schema. `$is_answer` tells whether an answer is described.
+/// Types that stand only for their schema.
 macro_rules! schemas {
-    ($($name:ident as $title:literal, |$is_answer:pat_param| $schema:expr;)+) => {$(
+    ($($name:ident as $title:literal, $schema:expr;)+) => {$(
         /// Stands for a schema.
         pub struct $name;
 
@@ -22,8 +21,7 @@ macro_rules! schemas {
                 $title.is_empty()
             }
 
-            fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-                let $is_answer = generator.contract().is_serialize();
+            fn json_schema(_: &mut SchemaGenerator) -> Schema {
                 $schema
             }
         }
@@ -31,23 +29,15 @@ macro_rules! schemas {
 }
 
 schemas! {
-    Id as "", |is_answer| if is_answer {
-        json_schema!({ "type": "string" })
-    } else {
-        json_schema!({ "type": ["string", "integer"] })
-    };
-    Integer as "", |is_answer| if is_answer {
-        json_schema!({ "type": "string", "pattern": "^[0-9]+$" })
-    } else {
-        json_schema!({ "type": ["string", "integer"], "pattern": "^[0-9]+$", "minimum": 0 })
-    };
-    AnyValue as "", |_| json_schema!({});
-    AnyRow as "Row", |_| json_schema!({
+    Id as "Id", json_schema!({ "type": ["string", "integer"] });
+    Integer as "Unsigned", json_schema!({ "type": ["string", "integer"], "pattern": "^[0-9]+$", "minimum": 0 });
+    AnyValue as "", json_schema!({});
+    AnyRow as "Row", json_schema!({
         "description": "The values of a row under the names of their columns, and its `id`.",
         "type": "object",
         "additionalProperties": true,
     });
-    Vector as "Vector", |_| json_schema!({
+    Vector as "Vector", json_schema!({
         "description": "Numbers, base64 of little-endian f32 or of bytes, a list of these, or a sparse vector.",
         "anyOf": [
             { "type": "array", "items": { "type": "number" } },
@@ -60,6 +50,7 @@ schemas! {
                 ] },
             },
             {
+                "title": "SparseVector",
                 "type": "object",
                 "properties": {
                     "indices": { "type": "array", "items": { "type": "integer", "minimum": 0 } },
@@ -67,19 +58,21 @@ schemas! {
                 },
                 "required": ["indices", "values"],
             },
-            { "type": "object", "additionalProperties": { "type": "number" } },
+            { "title": "SparseWeights", "type": "object", "additionalProperties": { "type": "number" } },
         ],
     });
-    Examples as "Examples", |_| json_schema!({
+    Examples as "Examples", json_schema!({
         "description": "An id, or a list of ids and vectors. A text among them is an id.",
         "anyOf": [
-            { "type": ["string", "integer"] },
-            { "type": "array", "items": { "type": ["string", "integer", "array", "object"], "items": {} } },
+            { "type": "string" },
+            { "type": "integer" },
+            { "type": "array", "items": {} },
         ],
     });
-    Parameter as "", |_| json_schema!({
-        "description": "A bool, a number, a text, `{\"timestamp\": TEXT}`, or a list of these.",
-        "type": ["boolean", "number", "string", "object", "array"],
-        "items": {},
+    // The values have no type, since some generators drop `array` and `object` from a list of types.
+    ParameterValues as "Parameters", json_schema!({
+        "description": "Each is a bool, a number, a text, `{\"timestamp\": TEXT}`, or a list of these.",
+        "type": "object",
+        "additionalProperties": {},
     });
 }

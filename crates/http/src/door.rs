@@ -9,7 +9,7 @@ use crate::passage::Passage;
 use crate::reply::{self, Body, Response};
 use crate::sample::{Sample, Samples};
 use crate::short::{Route, Target};
-use crate::{console, openapi, session};
+use crate::{console, content, openapi, session};
 use http::header::{self, HeaderName};
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
 use std::sync::Arc;
@@ -112,7 +112,10 @@ impl HttpDoor {
         {
             return Ok(page);
         }
-        let sender = self.browsers.sender(request.headers())?;
+        // Nor does the description. A link sends no origin, unlike a script that would read it.
+        let is_link = request.uri().path() == "/openapi.json"
+            && !request.headers().contains_key(header::ORIGIN);
+        let sender = if is_link { Sender::Own } else { self.browsers.sender(request.headers())? };
         if matches!(sender, Sender::Own) {
             session::use_cookie(request.headers_mut());
         }
@@ -135,7 +138,8 @@ impl HttpDoor {
         let Some((_, way)) = ways.iter().find(|(known, _)| *known == method.as_str()) else {
             return Ok(no_way(uri.path(), &ways));
         };
-        if let Err(error) = check_content(&request) {
+        let takes_rows = matches!(way, Way::Short(route, _) if route.takes_rows());
+        if let Err(error) = content::check(&request, takes_rows) {
             return Ok(refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, &error));
         }
         pass_timeout(request.headers_mut())?;
@@ -184,6 +188,9 @@ fn no_way(path: &str, ways: &[(&str, Way<'_>)]) -> Response {
     if ways.is_empty() {
         let verb = path.strip_prefix("/v1/collections/").and_then(|rest| rest.split_once('/'));
         return failed(&Status::unimplemented(match verb {
+            Some(("", _)) => {
+                "the collection's name is empty; the path is /v1/collections/NAME/VERB".into()
+            }
             Some((_, verb)) => unknown("verb", verb, &Route::verbs().collect::<Vec<_>>()),
             None if path.starts_with("/mcp") => {
                 "MCP is served at /mcp if mcp.enabled is set".into()
@@ -197,31 +204,6 @@ fn no_way(path: &str, ways: &[(&str, Way<'_>)]) -> Response {
     let methods = HeaderValue::try_from(methods).expect("names of methods");
     response.headers_mut().insert(header::ALLOW, methods);
     response
-}
-
-/// A browser sends JSON to another origin only after it has asked, unlike forms and plain text.
-fn check_content(request: &Request<Body>) -> Result<()> {
-    let headers = request.headers();
-    if headers.get(header::CONTENT_ENCODING).is_some_and(|coding| coding != "identity") {
-        return Err(Error::invalid("a compressed body is not taken; send it as it is"));
-    }
-    let kind =
-        String::from_utf8_lossy(headers.get(header::CONTENT_TYPE).map_or(b"", |of| of.as_ref()));
-    let kind = kind.split(';').next().unwrap_or_default().trim();
-    let is_empty = http_body::Body::is_end_stream(request.body());
-    if kind.eq_ignore_ascii_case("application/json") || kind.is_empty() && is_empty {
-        return Ok(());
-    }
-    Err(Error::invalid(if kind.starts_with("application/grpc") {
-        "this is the HTTP port; gRPC is served on server.address".to_owned()
-    } else if kind == "application/proto" || kind.starts_with("application/connect+") {
-        "clients of Connect are answered with JSON only; give Go's the option `connect.WithProtoJSON()`, or use gRPC".to_owned()
-    } else {
-        format!(
-            "the content type is {:?}; send `content-type: application/json`, as curl does with --json",
-            shown(kind)
-        )
-    }))
 }
 
 /// Gives the gate the deadline of the Connect protocol.

@@ -29,7 +29,7 @@ pub(crate) struct Failure {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
+#[schemars(rename = "ErrorDetail")]
 struct Detail {
     /// The name of the message, such as `google.rpc.RetryInfo`.
     #[serde(rename = "type")]

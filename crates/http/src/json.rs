@@ -1,5 +1,7 @@
 //! Reads JSON piece by piece, so that each fault is told with its place.
 
+mod wording;
+
 use serde::de::value::MapDeserializer;
 use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};
@@ -12,6 +14,7 @@ use vicinal_gate::{TEXT_BYTES_MAX, check_text, spend};
 use vicinal_types::{Error, Result, limits};
 
 pub(crate) use vicinal_forms::{AnyCase, at, shown};
+pub(crate) use wording::HALF_PAIR;
 
 /// More keys than any body or row can use.
 pub(crate) const KEYS_MAX: usize = 2 * limits::COLUMNS_MAX;
@@ -161,7 +164,7 @@ impl<'a> Keys<'a> {
         T::deserialize(from()).or_else(|_| serde_path_to_error::deserialize(from())).map_err(
             |error| match described(error.path()).as_str() {
                 "" => Error::invalid(reason(error.inner())),
-                path => at(path, reason(error.inner())),
+                path => at(path, reason(error.inner()) + wording::example(path)),
             },
         )
     }
@@ -180,16 +183,28 @@ pub(crate) fn unknown(kind: &str, name: &str, known: &[&str]) -> String {
     let name = shown(name);
     let likeness = |known: &str| strsim::jaro_winkler(&name.to_lowercase(), &known.to_lowercase());
     let nearest = known.iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
-    let way_out = match nearest {
-        None => "none is taken here".to_owned(),
-        Some(nearest) if likeness(nearest) > 0.85 => format!("did you mean `{nearest}`?"),
-        Some(_) => format!("there are `{}`", known.join("`, `")),
+    let ours = wording::our_key(&name.to_lowercase(), known)
+        .filter(|_| matches!(kind, "key" | "argument"));
+    let way_out = match (ours, nearest) {
+        (Some(ours), _) => format!("here it is called `{ours}`"),
+        (None, None) => "none is taken here".to_owned(),
+        (None, Some(nearest)) if likeness(nearest) > 0.85 => format!("did you mean `{nearest}`?"),
+        (None, Some(_)) => format!("there are `{}`", known.join("`, `")),
     };
     format!("there is no {kind} {name:?}; {way_out}")
 }
 
 pub(crate) fn is_null(value: &RawValue) -> bool {
     value.get() == "null"
+}
+
+/// Whether a value is an array without items.
+pub(crate) fn has_no_items(value: &RawValue) -> bool {
+    value.get().strip_prefix('[').is_some_and(|rest| rest.trim_start() == "]")
+}
+
+pub(crate) fn raw(value: &impl serde::Serialize) -> Raw {
+    serde_json::value::to_raw_value(value).expect("the keys of objects are texts")
 }
 
 /// Reads a value of a known type.
@@ -216,7 +231,13 @@ pub(crate) fn parse_error(error: &serde_json::Error) -> String {
         );
     }
     let kind = if error.is_data() { "" } else { "the body is no JSON: " };
-    format!("{kind}{reason} at line {line}, column {column}")
+    let has_lines = reason == "trailing characters" && column == 1;
+    let way_out = if has_lines {
+        "; send rows in JSON Lines with `content-type: application/x-ndjson`"
+    } else {
+        ""
+    };
+    format!("{kind}{reason} at line {line}, column {column}{way_out}")
 }
 
 /// A path like `a.b[2]`, without the middle of a long one.
@@ -235,6 +256,9 @@ fn reason(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let place = format!(" at line {} column {}", error.line(), error.column());
     let text = text.strip_suffix(&place).unwrap_or(&text);
+    if let Some(reworded) = wording::reworded(text) {
+        return reworded;
+    }
     match text.char_indices().nth(10 * SHOWN_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),

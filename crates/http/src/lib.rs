@@ -18,6 +18,7 @@
 
 mod browsers;
 mod console;
+mod content;
 mod door;
 mod failure;
 mod handlers;
@@ -32,8 +33,9 @@ mod sample;
 mod session;
 mod short;
 
-pub use browsers::{Browsers, is_from_browser};
+pub use browsers::{Browsers, Sender, is_from_browser, preflight};
 pub use door::HttpDoor;
 pub use failure::refusal;
+pub use passage::receive_json;
 pub use reply::{Body, Response};
 pub use sample::Sample;

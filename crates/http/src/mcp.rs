@@ -3,6 +3,7 @@
 mod describing;
 mod fitting;
 mod inside;
+mod lenient;
 mod tools;
 
 use crate::json::{Raw, parse_error, shown};

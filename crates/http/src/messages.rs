@@ -1,14 +1,15 @@
 //! The messages of gRPC as JSON, by their descriptors.
 
+use crate::content::Watched;
 use crate::json::{Parts, described, parse_error};
 use prost::Message;
 use prost_reflect::{
     DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions, Value,
 };
 use serde::{Serialize, Serializer};
-use std::io::{self, BufReader, Read};
+use std::io::BufReader;
 use std::sync::LazyLock;
-use vicinal_gate::{LONG_BYTES, Rpc, look, spend};
+use vicinal_gate::{LONG_BYTES, Rpc, look};
 use vicinal_types::{Error, Result};
 
 /// So many values take some tens of milliseconds. A body with more is read through [`Watched`], which is slower.
@@ -111,16 +112,6 @@ fn parse<'a>(
     })?;
     from.end().map_err(|error| Error::invalid(parse_error(&error)))?;
     Ok(message)
-}
-
-/// A text that breaks off when its request is no longer wanted.
-struct Watched<'a>(&'a [u8]);
-
-impl Read for Watched<'_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        spend(buffer.len()).map_err(io::Error::other)?;
-        self.0.read(buffer)
-    }
 }
 
 /// An encoded answer as a line of protobuf's JSON.

@@ -8,11 +8,14 @@ use crate::session;
 use crate::short::{ROUTES, Route};
 use bytes::Bytes;
 use protos::{Protos, Spelling, comment};
-use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
+use schemars::transform::transform_subschemas;
+use schemars::{Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use std::sync::LazyLock;
 use vicinal_gate::{Requirement, Rpc};
+
+const SCHEMAS: &str = "/components/schemas";
 
 const ABOUT: &str = "The short paths below /v1 take and return rows as plain objects. Each call of \
 gRPC is also a path below /vicinal.v1., with its messages in the JSON of protobuf. Any node takes \
@@ -28,13 +31,13 @@ pub(crate) fn text() -> Bytes {
     TEXT.clone()
 }
 
-/// A maker of the schemas of requests, whose named ones stand at that path.
-pub(crate) fn request_schemas(path: &'static str) -> SchemaGenerator {
-    settings(path).for_deserialize().into_generator()
+/// A maker of the schemas of requests that need no others.
+pub(crate) fn inline_schemas() -> SchemaGenerator {
+    settings().with(|settings| settings.inline_subschemas = true).for_deserialize().into_generator()
 }
 
-fn settings(path: &'static str) -> SchemaSettings {
-    SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = path.into())
+fn settings() -> SchemaSettings {
+    SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = SCHEMAS.into())
 }
 
 /// The schema of a route's body, with the keys of all its parts.
@@ -53,12 +56,13 @@ pub(crate) fn body_schema(route: &Route, generator: &mut SchemaGenerator) -> Val
 }
 
 fn document() -> Value {
-    let mut requests = request_schemas("/components/schemas");
-    let mut answers = settings("/components/schemas").for_serialize().into_generator();
-    let (mut protos, mut paths) = (Protos::default(), json!({}));
+    let mut requests = settings().for_deserialize().into_generator();
+    let mut answers = settings().for_serialize().into_generator();
+    let (mut protos, mut paths, mut schemas) = (Protos::default(), json!({}), Map::new());
     for route in ROUTES {
         let (body, answer) = (body_schema(route, &mut requests), (route.answer)(&mut answers));
-        paths[route.path()][route.method.to_lowercase()] = short_path(route, body, answer.into());
+        paths[route.path()][route.method.to_lowercase()] =
+            short_path(route, body, answer.into(), &mut schemas);
     }
     for rpc in Rpc::all().filter(|rpc| rpc.is_ours()) {
         let path = format!("/vicinal.v1.{}", rpc.name().replace('.', "/"));
@@ -66,14 +70,21 @@ fn document() -> Value {
     }
     paths[session::PATH] = sessions(&mut protos);
     let error = answers.subschema_for::<Failure>();
-    let mut schemas = requests.take_definitions(true);
-    schemas.extend(answers.take_definitions(true));
+    for (name, schema) in
+        [requests, answers].into_iter().flat_map(|mut of| of.take_definitions(true))
+    {
+        named(name, schema, &mut schemas);
+    }
     protos.add_plain_ones_of(&paths);
     protos.add_plain_ones_of(&Value::Object(schemas.clone()));
     schemas.extend(protos.schemas);
     json!({
         "openapi": "3.1.0",
         "info": { "title": "Vicinal", "version": "1", "description": ABOUT },
+        "servers": [
+            { "url": "/", "description": "The server that this description came from." },
+            { "url": "http://localhost:7879", "description": "A server with the default settings." },
+        ],
         "security": [{ "key": [] }, { "password": [] }, { "cookie": [] }, {}],
         "paths": paths,
         "components": {
@@ -89,8 +100,37 @@ fn document() -> Value {
     })
 }
 
-fn short_path(route: &Route, body: Value, answer: Value) -> Value {
-    let rpc = route.rpc();
+/// Adds a schema under a name, which generators give to its class, and refers to it.
+fn named(name: String, schema: Value, all: &mut Map<String, Value>) -> Value {
+    let mut schema = Schema::try_from(schema).expect("a schema");
+    for_generators(&mut schema, all);
+    let reference = json!({ "$ref": format!("#{SCHEMAS}/{name}") });
+    let known = all.entry(name).or_insert_with(|| schema.as_value().clone());
+    assert_eq!(&*known, schema.as_value(), "two schemas have one name");
+    reference
+}
+
+/// Generators take a key with a default for a required one, or send that default. So there are none.
+/// A part with a title becomes a schema of that name.
+fn for_generators(schema: &mut Schema, all: &mut Map<String, Value>) {
+    schema.remove("default");
+    if let Some(Value::String(title)) = schema.remove("title") {
+        *schema = named(title, schema.as_value().clone(), all).try_into().expect("a reference");
+    }
+    transform_subschemas(&mut |part: &mut Schema| for_generators(part, all), schema);
+}
+
+fn short_path(
+    route: &Route,
+    body: Value,
+    mut answer: Value,
+    schemas: &mut Map<String, Value>,
+) -> Value {
+    let words = route.name.split('_').map(|word| word[..1].to_uppercase() + &word[1..]);
+    let (rpc, name) = (route.rpc(), String::from_iter(words));
+    if answer.get("$ref").is_none() {
+        answer = named(format!("{name}Response"), answer, schemas);
+    }
     let mut operation = operation(route.name, "Short paths", route.about, rpc, answer);
     let names = [
         ("collection", route.names_collection()),
@@ -102,7 +142,9 @@ fn short_path(route: &Route, body: Value, answer: Value) -> Value {
     let taken = names.into_iter().filter(|(_, is_taken)| *is_taken);
     operation["parameters"] = taken.map(|(name, _)| parameter(name)).collect();
     if matches!(route.method, "POST" | "PUT") {
-        operation["requestBody"] = request_body(body);
+        let declares = matches!(route.name, "create" | "apply");
+        let name = if declares { "Declaration".to_owned() } else { format!("{name}Request") };
+        operation["requestBody"] = request_body(named(name, body, schemas));
     }
     operation
 }
@@ -166,8 +208,13 @@ fn request_body(schema: Value) -> Value {
 }
 
 fn response(about: &str, is_stream: bool, schema: Value) -> Value {
-    let kind = if is_stream { "application/x-ndjson" } else { "application/json" };
-    json!({ "description": about, "content": { kind: { "schema": schema } } })
+    // Generators that know no JSON Lines take the text.
+    let (own, text) = (json!({ "schema": schema }), json!({ "schema": { "type": "string" } }));
+    let content = match is_stream {
+        true => json!({ "application/x-ndjson": own, "text/plain": text }),
+        false => json!({ "application/json": own }),
+    };
+    json!({ "description": about, "content": content })
 }
 
 fn parameter(name: &str) -> Value {

@@ -1,19 +1,21 @@
 //! A request's way through the gate: its body is read only after its caller was admitted.
 
+use crate::content::{Coding, has_lines, rows_of_lines};
 use crate::failure::{Failure, failed};
 use crate::handlers::Handlers;
 use crate::json::{Parts, check_texts};
 use crate::reply::{self, Body, Reply, Response, Work};
 use bytes::{Bytes, BytesMut};
-use http::header::CONTENT_TYPE;
+use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, Request, StatusCode};
 use http_body::{Body as _, Frame};
 use http_body_util::{BodyExt as _, BodyStream, StreamBody};
 use sha2::{Digest as _, Sha256};
+use std::io::{self, Read as _};
 use std::sync::Arc;
 use tokio_stream::StreamExt as _;
 use tonic::{Code, Status};
-use vicinal_gate::{Call, Gate, LONG_BYTES, Metered, Rpc, TEXT_BYTES_MAX};
+use vicinal_gate::{Call, Gate, LONG_BYTES, Metered, Rpc, TEXT_BYTES_MAX, look};
 use vicinal_observe::Tag;
 use vicinal_service::Answers;
 use vicinal_transport::Remote;
@@ -156,10 +158,14 @@ async fn serve(
     bytes_max: usize,
 ) -> Result<Response, Refusal> {
     let (mut parts, mut body) = request.into_parts();
-    let text = as_utf8(collect(&mut body, bytes_max).await?)?;
-    let call = Call::take(&mut parts.extensions)?;
-    if text.len() >= LONG_BYTES {
-        call.step_aside().await;
+    let (call, mut text) = receive(&mut parts, &mut body, bytes_max).await?;
+    if parts.method == http::Method::POST && has_lines(&parts.headers) {
+        let copy_bytes = text.len();
+        body.charge(copy_bytes)?;
+        text = rows_of_lines(&text)?.into();
+        body.refund(copy_bytes);
+    } else if text.trim_ascii_start().is_empty() {
+        text = Bytes::from_static(b"{}");
     }
     if text.len() > TEXT_BYTES_MAX {
         check_texts(&text, errand.is_dynamic.then_some("packed"))?;
@@ -176,30 +182,101 @@ async fn serve(
             reply::compressed("application/json", text, compresses)
         }
         Reply::Whole(response) => response,
-        Reply::Lines(lines) => reply::typed("application/x-ndjson", lines_body(lines)),
+        Reply::Lines(lines) => {
+            let is_text = parts.headers.get(ACCEPT).is_some_and(|kind| kind == "text/plain");
+            let kind = if is_text { "text/plain; charset=utf-8" } else { "application/x-ndjson" };
+            reply::typed(kind, lines_body(lines))
+        }
     })
 }
 
-async fn collect(body: &mut Metered<Body>, bytes_max: usize) -> Result<Bytes, Refusal> {
-    let too_long = || {
-        let text = format!(
-            "the body is longer than {bytes_max} bytes, the limit of limits.message_bytes; send less at once"
-        );
-        Refusal(Status::resource_exhausted(text), Some(StatusCode::PAYLOAD_TOO_LARGE))
+/// Reads the JSON of a request that the gate has let in, for another door.
+///
+/// # Errors
+/// If it is too long, too slow or no UTF-8, with the status of HTTP where the code does not tell it.
+pub async fn receive_json(
+    request: Request<Metered<Body>>,
+    bytes_max: usize,
+) -> Result<(Call, Bytes), (Status, Option<StatusCode>)> {
+    let (mut parts, mut body) = request.into_parts();
+    let receiving = async {
+        let (call, text) = receive(&mut parts, &mut body, bytes_max).await?;
+        if text.len() > TEXT_BYTES_MAX {
+            check_texts(&text, None)?;
+        }
+        Ok((call, text))
     };
+    receiving.await.map_err(|Refusal(status, code)| (status, code))
+}
+
+async fn receive(
+    parts: &mut http::request::Parts,
+    body: &mut Metered<Body>,
+    bytes_max: usize,
+) -> Result<(Call, Bytes), Refusal> {
+    let text = collect(body, bytes_max).await?;
+    let coding = if text.is_empty() { None } else { Coding::of(&parts.headers)? };
+    let call = Call::take(&mut parts.extensions)?;
+    if text.len() >= LONG_BYTES || coding.is_some() {
+        call.step_aside().await;
+    }
+    let text = as_utf8(match coding {
+        Some(coding) => unpacked(text, coding, body, bytes_max)?,
+        None => text,
+    })?;
+    Ok((call, text))
+}
+
+async fn collect(body: &mut Metered<Body>, bytes_max: usize) -> Result<Bytes, Refusal> {
     if body.size_hint().lower() > bytes_max as u64 {
-        return Err(too_long());
+        return Err(too_long(bytes_max));
     }
     let mut text = BytesMut::new();
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(broken_off)?;
         let Ok(data) = frame.into_data() else { continue };
         if text.len() + data.len() > bytes_max {
-            return Err(too_long());
+            return Err(too_long(bytes_max));
         }
         text.extend_from_slice(&data);
     }
     Ok(text.freeze())
+}
+
+/// From here on the request is charged for the plain body instead of the compressed one.
+fn unpacked(
+    packed: Bytes,
+    coding: Coding,
+    body: &Metered<Body>,
+    bytes_max: usize,
+) -> Result<Bytes, Refusal> {
+    let damaged = |error: io::Error| {
+        Error::invalid(format!("the body cannot be decompressed as Content-Encoding says: {error}"))
+    };
+    let (mut reader, mut plain) = (coding.reader(&packed).map_err(damaged)?, Vec::new());
+    loop {
+        let step =
+            (&mut reader).take(LONG_BYTES as u64).read_to_end(&mut plain).map_err(damaged)?;
+        if plain.len() > bytes_max {
+            return Err(too_long(bytes_max));
+        }
+        body.charge(step)?;
+        look().map_err(Error::from)?;
+        if step < LONG_BYTES {
+            break;
+        }
+    }
+    body.refund(packed.len());
+    drop(reader);
+    drop(packed);
+    Ok(plain.into())
+}
+
+fn too_long(bytes_max: usize) -> Refusal {
+    let text = format!(
+        "the body is longer than {bytes_max} bytes, the limit of limits.message_bytes; send less at once"
+    );
+    Refusal(Status::resource_exhausted(text), Some(StatusCode::PAYLOAD_TOO_LARGE))
 }
 
 fn broken_off(status: Status) -> Refusal {
@@ -212,10 +289,12 @@ fn broken_off(status: Status) -> Refusal {
     }
 }
 
-/// The body without a byte order mark. An empty one stands for an empty object.
+/// The body without a byte order mark.
 fn as_utf8(text: Bytes) -> Result<Bytes> {
     match text.trim_ascii_start() {
-        [] => Ok(Bytes::from_static(b"{}")),
+        [0x1f, 0x8b, ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] => Err(Error::invalid(
+            "the body is compressed; say so with `content-encoding: gzip` or `zstd`",
+        )),
         [0xef, 0xbb, 0xbf, rest @ ..] => Ok(text.slice_ref(rest)),
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, b'{', ..] | [b'{', 0, ..] => {
             Err(Error::invalid("the body is UTF-16; send it as UTF-8"))

@@ -8,6 +8,7 @@ mod asked;
 mod changes;
 mod collections;
 mod declaration;
+mod declared;
 mod hits;
 mod options;
 mod reads;
@@ -209,6 +210,11 @@ impl Route {
     /// Whether it takes `dry_run` and `drop_columns`.
     pub(crate) fn applies(&self) -> bool {
         self.name == "apply"
+    }
+
+    /// Whether its body may be JSON Lines.
+    pub(crate) fn takes_rows(&self) -> bool {
+        matches!(self.name, "insert" | "upsert" | "update")
     }
 
     pub(crate) fn rpc(&self) -> Rpc {

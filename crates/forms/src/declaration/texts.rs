@@ -18,15 +18,15 @@ pub(super) struct TextIndex {
     columns: Weighted,
     /// The language whose stems are taken, such as `english`. Default: `none`.
     #[serde(default)]
-    #[schemars(with = "String", extend("default" = ""))]
+    #[schemars(with = "String")]
     language: Option<String>,
     /// `words`, the default, `code` or `products`.
     #[serde(default)]
-    #[schemars(with = "String", extend("default" = ""))]
+    #[schemars(with = "String")]
     split: Option<String>,
     /// `fold`, the default, or `keep`.
     #[serde(default)]
-    #[schemars(with = "String", extend("default" = ""))]
+    #[schemars(with = "String")]
     accents: Option<String>,
     /// Whether phrases can be searched. Default: true.
     positions: Option<bool>,
@@ -45,7 +45,7 @@ pub(super) struct TextIndex {
 }
 
 #[derive(JsonSchema)]
-#[schemars(untagged, inline)]
+#[schemars(untagged, rename = "StopWords")]
 #[expect(dead_code, reason = "it stands for a schema")]
 enum StopWordsForms {
     Language(String),
@@ -54,7 +54,7 @@ enum StopWordsForms {
 }
 
 #[derive(JsonSchema)]
-#[schemars(untagged, inline)]
+#[schemars(untagged, rename = "Synonym")]
 #[expect(dead_code, reason = "it stands for a schema")]
 enum SynonymForms {
     Equal(Vec<String>),

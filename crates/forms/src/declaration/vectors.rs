@@ -65,7 +65,7 @@ struct Embed {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "`from` is a column, or a list like [title, body]")]
-#[schemars(inline)]
+#[schemars(rename = "EmbedSources")]
 enum Sources {
     One(String),
     Several(Vec<String>),
@@ -217,5 +217,5 @@ fn index_schema(_: &mut SchemaGenerator) -> Schema {
     ] {
         keys.insert(key.into(), json!({ "type": "string", "enum": names }));
     }
-    json_schema!({ "type": "object", "properties": keys, "additionalProperties": false })
+    json_schema!({ "title": "VectorIndex", "type": "object", "properties": keys, "additionalProperties": false })
 }

@@ -10,7 +10,6 @@ use vicinal_api::v1;
 #[expect(missing_docs, reason = "docs would make each name a schema of its own")]
 #[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(inline)]
 pub enum Fusion {
     #[default]
     Rrf,
@@ -23,7 +22,7 @@ pub enum Fusion {
 #[expect(missing_docs, reason = "docs would make each name a schema of its own")]
 #[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(inline)]
+#[schemars(rename = "LikeMethod")]
 pub enum Likeness {
     #[default]
     Average,
@@ -113,6 +112,7 @@ impl JsonSchema for Diverse {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         let diversity = json_schema!({ "type": "number", "minimum": 0, "maximum": 1 });
         let keys = json_schema!({
+            "title": "DiversityOptions",
             "type": "object",
             "properties": { "column": { "type": "string" }, "diversity": diversity },
             "additionalProperties": false,

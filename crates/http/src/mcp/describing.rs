@@ -113,9 +113,6 @@ fn common_values(page: &Value, name: &str) -> Vec<(Value, usize)> {
 fn filter(name: &str, kind: &str, value: &Value) -> Value {
     let value = match value.as_str() {
         Some(_) if kind.contains("timestamp") => json!({ "timestamp": value }),
-        Some(digits) if kind.contains("int64") => {
-            digits.parse::<i64>().map_or(Value::Null, Value::from)
-        }
         _ => value.clone(),
     };
     let text = match kind.starts_with("array") {

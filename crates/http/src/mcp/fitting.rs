@@ -44,6 +44,10 @@ impl Fit {
         self.answer["rows"].as_array().map_or(0, Vec::len)
     }
 
+    pub(super) fn add(&mut self, key: &str, value: Value) {
+        self.answer[key] = value;
+    }
+
     pub(super) fn note(&mut self, sentence: String) {
         self.notes.push(sentence);
     }

@@ -3,19 +3,24 @@
 use super::describing::describe;
 use super::fitting::{Fit, fitted, shortened};
 use super::inside::Inside;
-use crate::json::{KEYS_MAX, entries, is_null, items, read, unknown};
-use crate::openapi::{body_schema, request_schemas};
+use super::lenient::{Completed, as_type, complete, is_empty};
+use crate::json::{KEYS_MAX, entries, is_null, items, raw, read, unknown};
+use crate::openapi::{body_schema, inline_schemas};
 use crate::reply::to_json;
 use crate::short::{Route, Target};
-use serde_json::value::{RawValue, to_raw_value};
+use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 /// The rows of an answer that asks for no number.
 const ROWS: u32 = 10;
 
 /// More rows would hardly fit into an answer.
 const ROWS_MAX: u32 = 100;
+
+/// The arguments that a tool needs, if it takes them.
+const REQUIRED: [&str; 3] = ["collection", "ids", "rows"];
 
 const FILTERS: &str = "A filter reads like SQL: `price < 10 and category in ['a', 'b']`, `title like '%rain%'`, \
 `contains(tags, 'new')`, `created > now() - interval '7 days'`, `title ilike 'rain%'`, \
@@ -165,7 +170,7 @@ const TOOLS: [Tool; 12] = [
     },
     Tool {
         name: "upsert",
-        about: "Adds rows, or replaces the whole rows of the same ids. A row needs a value in each column that is not nullable and has no default. Leave out a vector column with `embedded_from`: the server makes its vector from that text.",
+        about: "Adds rows, or replaces the whole rows of the same ids. Leave out `id` to add a new row: the answer has its id in `new_ids`. A row needs a value in each column that is not nullable and has no default. Leave out a vector column with `embedded_from`: the server makes its vector from that text.",
         work: Work::Write,
         keys: &["rows"],
     },
@@ -203,19 +208,18 @@ impl Tool {
             properties.insert(place.to_owned(), json!({ "type": "string", "description": about }));
         }
         if !self.keys.is_empty() {
-            let mut body = body_schema(Route::named(self.name), &mut request_schemas("/$defs"));
+            let mut body = body_schema(Route::named(self.name), &mut inline_schemas());
             let schema =
                 |key: &&str| ((*key).to_owned(), for_agents(key, body["properties"][key].take()));
             properties.extend(self.keys.iter().map(schema));
         }
-        let required =
-            ["collection", "ids", "rows"].into_iter().filter(|key| properties.contains_key(*key));
+        let required = REQUIRED.into_iter().filter(|key| properties.contains_key(*key));
         let (required, writes) = (Value::from_iter(required), self.work == Work::Write);
         json!({
             "name": self.name,
             "description": self.about,
             "inputSchema": { "type": "object", "properties": properties, "required": required, "additionalProperties": false },
-            "annotations": { "readOnlyHint": !writes, "destructiveHint": writes, "idempotentHint": true, "openWorldHint": false },
+            "annotations": { "readOnlyHint": !writes, "destructiveHint": writes, "idempotentHint": self.name != "upsert", "openWorldHint": false },
         })
     }
 
@@ -226,6 +230,10 @@ impl Tool {
         inside: &Inside,
     ) -> Result<String, String> {
         let (target, mut arguments) = self.arguments(given)?;
+        let Completed { new_ids, documents } = match arguments.get_mut("rows") {
+            Some(rows) => complete(rows, inside, &target).await?,
+            None => Completed::default(),
+        };
         let text = match self.work {
             Work::List => inside.ask("list", &target, Vec::new()).await?,
             Work::Doctor => inside.call("Admin.Findings").await?,
@@ -233,6 +241,16 @@ impl Tool {
             Work::Read | Work::Write => inside.ask(self.name, &target, to_json(&arguments)).await?,
         };
         let mut fit = shortened(&text)?;
+        if !new_ids.is_empty() {
+            fit.add("new_ids", new_ids.into());
+        }
+        if !documents.is_empty() {
+            let names = Vec::from_iter(documents).join("`, `");
+            fit.add(
+                "note",
+                format!("texts that spell JSON were stored as documents in `{names}`").into(),
+            );
+        }
         // A page must end where its cursor goes on, so a long one is asked for again.
         while self.name == "scroll" && !fit.is_small() && fit.row_count() > 1 {
             let limit = fit.row_count() / 2;
@@ -243,26 +261,37 @@ impl Tool {
         fitted(fit)
     }
 
+    /// The type that `tools/list` names for an argument, unless it has several.
+    fn type_of(&self, key: &str) -> &'static str {
+        static ALL: LazyLock<BTreeMap<&str, Value>> =
+            LazyLock::new(|| TOOLS.iter().map(|tool| (tool.name, tool.described())).collect());
+        ALL[self.name]["inputSchema"]["properties"][key]["type"].as_str().unwrap_or_default()
+    }
+
     fn arguments(&self, given: Option<&RawValue>) -> Result<(Target, Arguments), String> {
         let given = given.map(|all| entries(all, KEYS_MAX)).transpose()?.unwrap_or_default();
         let (mut target, mut arguments) = (Target::default(), Arguments::new());
         let known = [self.places(), self.keys].concat();
         for (key, value) in given.into_iter().filter(|(_, value)| !is_null(value)) {
             let placed = |reason| format!("{key}: {reason}");
+            let typed = as_type(value, self.type_of(&key));
+            let value = &*typed;
+            let is_optional = self.work != Work::Write && !REQUIRED.contains(&key.as_ref());
             match key.as_ref() {
                 other if !known.contains(&other) => return Err(unknown("argument", other, &known)),
+                other if is_optional && is_empty(value) && other != "text" => {}
                 "collection" => target.collection = read(value).map_err(placed)?,
                 "database" => target.database = read(value).map_err(placed)?,
                 "k" | "limit" | "group_size"
-                    if !(1..=ROWS_MAX).contains(&read(value).map_err(placed)?) =>
+                    if !read(value).is_ok_and(|count: u32| (1..=ROWS_MAX).contains(&count)) =>
                 {
-                    return Err(placed(format!("give 1 to {ROWS_MAX}")));
+                    return Err(placed(format!("give an integer from 1 to {ROWS_MAX}")));
                 }
                 other => {
                     if other == "ids" {
                         items(value, ROWS_MAX as usize).map_err(placed)?;
                     }
-                    arguments.insert(other.to_owned(), value.to_owned());
+                    arguments.insert(other.to_owned(), typed.into_owned());
                 }
             }
         }
@@ -270,6 +299,10 @@ impl Tool {
             return Err("`collection` is missing; list_collections names them".to_owned());
         }
         let sought = ["about", "text", "id", "like"];
+        // Alone, an empty text matches all rows, for `order_by` and `facets`.
+        if sought.iter().filter(|key| arguments.contains_key(**key)).count() > 1 {
+            arguments.retain(|key, value| key != "text" || !is_empty(value));
+        }
         if known.contains(&"text") && !sought.iter().any(|key| arguments.contains_key(*key)) {
             return Err(
                 "give words as `text`, a question as `about`, or rows as `id` or `like`".to_owned()
@@ -282,10 +315,6 @@ impl Tool {
         }
         Ok((target, arguments))
     }
-}
-
-fn raw(value: &impl serde::Serialize) -> Box<RawValue> {
-    to_raw_value(value).expect("numbers and texts")
 }
 
 /// The schema of a key without what does not hold here, and without what some models' APIs refuse.
@@ -323,7 +352,7 @@ fn for_agents(key: &str, mut schema: Value) -> Value {
         }
         "rows" => described(
             json!({ "type": "array", "items": { "type": "object" } }),
-            "Objects with `id` and the columns.",
+            "Objects with the columns, and with `id` unless the server shall make one.",
         ),
         "columns" => {
             let names = json!({ "type": "array", "items": { "type": "string" } });

@@ -106,12 +106,15 @@ pub(crate) fn typed_ids(
 ) -> Result<v1::Ids> {
     let text = |id: &RawValue| match id.get().parse::<i64>() {
         Ok(number) => Ok(number.to_string()),
-        Err(_) => read(id).map_err(|_| format!("{} is no string", shown(id.get()))),
+        Err(_) if id.get().starts_with('"') => read(id),
+        Err(_) => Err(format!("{} is no string; put it in quotes", shown(id.get()))),
     };
     let ids = ids.iter().enumerate();
     let kind = match schema.id_type() {
         IdType::Int64 => {
-            let wrong = |row, reason| at(place(row), format!("{reason}, and the ids are int64"));
+            let way_out = r#"for other ids, declare a collection with `"id": "string"`"#;
+            let wrong =
+                |row, reason| at(place(row), format!("{reason}, and the ids are int64; {way_out}"));
             let values = ids.map(|(row, id)| integer(id).map_err(|reason| wrong(row, reason)));
             v1::ids::Kind::Ints(v1::IntIds { values: values.collect::<Result<_>>()? })
         }

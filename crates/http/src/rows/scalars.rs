@@ -1,6 +1,6 @@
 //! Reads single values: those of scalar columns, and the parameters of filters.
 
-use crate::json::{at, entries, items, read, shown};
+use crate::json::{HALF_PAIR, at, entries, items, read, shown};
 use serde_json::value::RawValue;
 use std::collections::HashMap;
 use vicinal_api::v1;
@@ -37,7 +37,10 @@ pub(crate) fn scalar(value: &RawValue, kind: ScalarType) -> Result<ScalarValue, 
             return items.map(each).collect::<Result<_, _>>().map(ScalarValue::Array);
         }
     };
-    kind.value(value).map_err(|error| error.to_string())
+    kind.value(value).map_err(|error| match error.to_string() {
+        reason if reason.contains(" hex escape") => HALF_PAIR.to_owned(),
+        reason => reason,
+    })
 }
 
 /// An integer as a number or as a text. `5.0` counts too, since frames write it for 5.
@@ -48,11 +51,10 @@ pub(crate) fn integer(value: &RawValue) -> Result<i64, String> {
         let float = text.parse::<f64>().ok().filter(|of| of.fract() == 0.0 && of.abs() < EXACT_MAX);
         format!("{:.0}", float?).parse().ok()
     };
-    digits
-        .parse()
-        .ok()
-        .or_else(whole)
-        .ok_or_else(|| format!("{} is no 64-bit integer", shown(text)))
+    digits.parse().ok().or_else(whole).ok_or_else(|| match digits.parse::<i128>() {
+        Ok(_) => format!("{} is outside of int64, which is signed: -2^63 to 2^63 - 1", shown(text)),
+        Err(_) => format!("{} is no 64-bit integer", shown(text)),
+    })
 }
 
 pub(crate) fn timestamp(value: &RawValue) -> Result<i64, String> {

@@ -26,7 +26,6 @@ pub(crate) type Types = BTreeMap<String, String>;
 /// How the vectors of an answer are written.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(inline)]
 pub(crate) enum Encoding {
     #[default]
     Numbers,

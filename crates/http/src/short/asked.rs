@@ -4,8 +4,8 @@ use super::Route;
 use super::options::{Filtered, Writing};
 use crate::handlers::Handlers;
 use crate::json::{Keys, shown, unknown};
-use crate::reply::aside;
-use crate::rows::Tenant;
+use crate::reply::{Reply, aside};
+use crate::rows::{Given, Tenant, may_be_spelled, respell};
 use percent_encoding::percent_decode_str;
 use serde_json::value::RawValue;
 use std::sync::Arc;
@@ -102,10 +102,33 @@ impl Asked {
         key: Option<&RawValue>,
         filtered: Filtered,
     ) -> Result<Option<v1::Filter>> {
+        let filter = self.typed(filtered.message()?).await?;
         match self.tenant(key).await? {
-            Some(tenant) => tenant.narrow(filtered.message()?).map(Some),
-            None => filtered.message(),
+            Some(tenant) => tenant.narrow(filter).map(Some),
+            None => Ok(filter),
         }
+    }
+
+    /// A filter whose parameters have the types of their columns.
+    pub(super) async fn typed(&self, mut filter: Option<v1::Filter>) -> Result<Option<v1::Filter>> {
+        if let Some(v1::Filter { form: Some(v1::filter::Form::Text(text)), parameters }) =
+            &mut filter
+        {
+            self.respell(&[text.as_str()], parameters).await?;
+        }
+        Ok(filter)
+    }
+
+    pub(super) async fn respell(&self, expressions: &[&str], given: &mut Given) -> Result<()> {
+        if !may_be_spelled(given) {
+            return Ok(());
+        }
+        respell(&*self.schema().await?, expressions, given)
+    }
+
+    /// Answers a write of no rows, if its collection is there and the caller may write it.
+    pub(super) async fn nothing<T: Default + serde::Serialize>(&self) -> Result<Reply> {
+        self.schema().await.map(|_| Reply::of(&T::default()))
     }
 
     pub(super) fn options(&self, writing: &Writing) -> Option<v1::WriteOptions> {

@@ -42,7 +42,6 @@ pub(super) struct Changed<'a> {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
 struct ChangedRows<'a> {
     position: Position,
     time: String,
@@ -68,7 +67,7 @@ pub(super) async fn changes(
         cursor: cursor.map_err(|_| at("cursor", "it is not that of an answer"))?,
         since_us: since.as_deref().map(timestamp).transpose().map_err(|of| at("since", of))?,
         ago_us: ago_ms.map(|millis| millis.saturating_mul(1_000)),
-        filter: filtered.message()?,
+        filter: asked.filter(None, filtered).await?,
         columns,
         wait_ms,
         key: asked.tenant(keyed.key.as_deref()).await?.as_ref().map(Tenant::value),

@@ -1,7 +1,9 @@
 //! The paths that declare, describe, list and drop collections.
 
+use super::declared::declared;
 use super::options::Writing;
 use super::{Asked, Declaration, declaration};
+use crate::json::Raw;
 use crate::messages::{Plain, plain_schema, plain_schemas};
 use crate::reply::Reply;
 use crate::rows::{Types, types_of};
@@ -20,6 +22,7 @@ plain_schemas! {
 
 #[derive(Serialize)]
 pub(super) struct Described {
+    declaration: Option<Raw>,
     types: Types,
     #[serde(flatten)]
     description: Plain,
@@ -32,7 +35,8 @@ impl JsonSchema for Described {
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let types = generator.subschema_for::<Types>();
-        let own = json_schema!({ "type": "object", "properties": { "types": types }, "required": ["types"] });
+        let keys = serde_json::json!({ "types": types, "declaration": { "$ref": "#/components/schemas/Declaration" } });
+        let own = json_schema!({ "type": "object", "properties": keys, "required": ["types"] });
         json_schema!({ "allOf": [plain_schema("DescribeCollectionResponse"), own] })
     }
 }
@@ -78,7 +82,8 @@ pub(super) async fn describe(asked: Asked) -> Result<Reply> {
     let described: v1::DescribeCollectionResponse = asked.send(request).await?;
     let types = types_of(&*asked.schema().await?, |_| true);
     let description = Plain::of("DescribeCollectionResponse", &described);
-    Ok(Reply::of(&Described { types, description }))
+    let declaration = described.spec.as_ref().map(declared).transpose()?;
+    Ok(Reply::of(&Described { declaration, types, description }))
 }
 
 pub(super) async fn drop(asked: Asked, writing: Writing) -> Result<Reply> {

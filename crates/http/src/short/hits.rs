@@ -42,7 +42,7 @@ pub(super) struct FoundBatch<'a> {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
+#[schemars(rename = "SearchResult")]
 struct Hits<'a> {
     /// Nearest first.
     hits: Vec<Hit<'a>>,
@@ -61,7 +61,6 @@ struct Hits<'a> {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
 struct FacetCounts<'a> {
     column: &'a str,
     values: Vec<FacetValue<'a>>,
@@ -70,7 +69,6 @@ struct FacetCounts<'a> {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
 struct FacetValue<'a> {
     /// Null for a range.
     #[schemars(with = "AnyValue")]
@@ -117,7 +115,7 @@ struct Hit<'a> {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
+#[schemars(rename = "StageRank")]
 struct Ranked {
     score: f32,
     /// From 1.
@@ -125,7 +123,6 @@ struct Ranked {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
 struct Highlight<'a> {
     column: &'a str,
     /// The text's place in an array, or 0.

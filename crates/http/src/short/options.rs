@@ -36,7 +36,6 @@ pub(super) struct Reading {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(inline)]
 enum Consistency {
     Strong,
     Session,
@@ -46,7 +45,6 @@ enum Consistency {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(inline)]
 enum Balance {
     Least,
     RoundRobin,
@@ -55,7 +53,7 @@ enum Balance {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(inline)]
+#[schemars(rename = "SessionPosition")]
 struct Seen {
     #[schemars(with = "Integer")]
     shard: Raw,

@@ -2,7 +2,7 @@
 
 use super::Asked;
 use super::options::{Encoded, Extent, Filtered, Keyed, Reading, cursor_of, next_of};
-use crate::json::Raw;
+use crate::json::{Raw, has_no_items};
 use crate::reply::{Reply, aside, to_json};
 use crate::rows::{AnyRow, Encoding, Id, Row, Table, Tenant, Types, add_keys, ids_of, types_of};
 use prost::Message as _;
@@ -77,6 +77,7 @@ pub(super) struct Counted {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub(super) enum Line<'a> {
+    #[schemars(title = "ExportStart")]
     First {
         /// How many rows follow.
         count: u64,
@@ -86,6 +87,7 @@ pub(super) enum Line<'a> {
         #[serde(flatten)]
         extent: Extent,
     },
+    #[schemars(title = "ExportPage")]
     Page {
         #[schemars(with = "Vec<AnyRow>")]
         rows: Vec<Row<'a>>,
@@ -117,6 +119,15 @@ pub(super) async fn get(
         options,
         with_versions: get.with_versions,
     };
+    if has_no_items(&get.ids) {
+        let has = |name: &str| request.columns.iter().any(|own| own == name);
+        let is_scalar = |name: &str| {
+            schema.scalars().any(|(of, ..)| of.name == name && !of.has_listed_vectors())
+        };
+        let types = types_of(&schema, |name| has(name) || has("**") || has("*") && is_scalar(name));
+        let (versions, extent) = (get.with_versions.then(Vec::new), Extent::new(Vec::new(), &[]));
+        return Ok(Reply::of(&Got { rows: Vec::new(), types, versions, extent }));
+    }
     let v1::GetResponse { rows, missing_rows, read_at, versions } = asked.send(request).await?;
     let (extent, versions) =
         (Extent::new(missing_rows, &read_at), get.with_versions.then_some(versions));

@@ -272,9 +272,12 @@ impl Options {
         reading: &Reading,
     ) -> Result<v1::SearchRequest> {
         let others = self.formula.iter().chain(&self.order_by).map(String::as_str);
-        let others = String::from_iter(others.chain(self.facets.iter().filter_map(Facet::filter)));
+        let mut expressions = Vec::from_iter(others);
+        expressions.extend(self.facets.iter().filter_map(Facet::filter));
+        let others = expressions.concat();
         let shared = (!others.is_empty()).then(|| filtered.share_with(&others)).transpose()?;
-        let parameters = parameters_of(shared.flatten().as_deref())?;
+        let mut parameters = parameters_of(shared.flatten().as_deref())?;
+        asked.respell(&expressions, &mut parameters).await?;
         self.expression = self.formula.as_ref().map(|formula| condition(formula, &parameters));
         if self.facets.len().max(self.order_by.len()) > limits::FACETS_MAX {
             return Err(Error::invalid(format!(

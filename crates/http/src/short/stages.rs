@@ -2,7 +2,7 @@
 
 use super::Asked;
 use crate::json::{Raw, at, items, shown};
-use crate::rows::{Tenant, parameters_of, query_vectors, single_id, typed_ids};
+use crate::rows::{Tenant, parameters_of, query_vectors, respell, single_id, typed_ids};
 use serde_json::value::RawValue;
 use vicinal_api::v1::{self, column_values::Values as Cells, query::Kind};
 use vicinal_forms::Values;
@@ -58,13 +58,16 @@ impl<'a> Trees<'a> {
             given.as_deref().map(|given| examples_of(schema, column, given, key)).transpose()
         };
         let tenant = stage.key.as_deref().map(|key| Tenant::of(schema, key, "key")).transpose()?;
+        let expressions = [&stage.filter, &stage.scope, &stage.formula].into_iter().flatten();
+        let mut parameters = parameters_of(stage.parameters.as_deref())?;
+        respell(schema, &Vec::from_iter(expressions.map(String::as_str)), &mut parameters)?;
         Ok(Values {
             vector: stage.vector.as_deref().map(vector).transpose()?,
             column: stage.id.as_deref().map(|id| self.note_lookup(id, column)).transpose()?,
             like: side(&stage.like, "like")?,
             unlike: side(&stage.unlike, "unlike")?,
             key: tenant.as_ref().map(Tenant::value),
-            parameters: parameters_of(stage.parameters.as_deref())?,
+            parameters,
         })
     }
 

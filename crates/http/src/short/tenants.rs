@@ -41,7 +41,6 @@ pub(super) struct Tenants {
 }
 
 #[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
 struct TenantSize {
     key: String,
     rows: u64,

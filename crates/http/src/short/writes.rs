@@ -2,7 +2,7 @@
 
 use super::Asked;
 use super::options::{Filtered, Keyed, Position, Writing, filter_of, positions};
-use crate::json::Raw;
+use crate::json::{Raw, at, has_no_items};
 use crate::reply::Reply;
 use crate::rows::{AnyRow, Gaps, Id, Parameters, Tenant, columns_of, ids_of, row_batch, take_key};
 use schemars::JsonSchema;
@@ -65,7 +65,7 @@ pub(super) struct Flush {
     wait_indexed: bool,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub(super) struct Inserted {
     inserted: u64,
     /// The places in `rows`, from 0, of those that were skipped.
@@ -74,7 +74,7 @@ pub(super) struct Inserted {
     safety: Acknowledged,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub(super) struct Upserted {
     inserted: u64,
     replaced: u64,
@@ -87,7 +87,7 @@ pub(super) struct Upserted {
     safety: Acknowledged,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub(super) struct Updated {
     updated: u64,
     /// The places in `rows`, from 0, of those that do not exist, do not pass the filter or have another
@@ -97,7 +97,7 @@ pub(super) struct Updated {
     safety: Acknowledged,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub(super) struct Deleted {
     pub(super) deleted: u64,
     /// With `versions`: the places in `ids`, from 0, of those that have not that version.
@@ -113,7 +113,7 @@ pub(super) struct Flushed {
 }
 
 /// What the answer of every write ends with.
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub(super) struct Acknowledged {
     positions: Vec<Position>,
     /// It is left out if the only copy has applied the write.
@@ -150,6 +150,9 @@ impl Rows {
 }
 
 pub(super) async fn insert(asked: Asked, rows: Rows, writing: Writing) -> Result<Reply> {
+    if has_no_items(&rows.rows) {
+        return asked.nothing::<Inserted>().await;
+    }
     let rows = Some(rows.batch(&asked).await?);
     let ((database, collection), options) = (asked.names(), asked.options(&writing));
     let request = v1::InsertRequest { database, collection, rows, options };
@@ -172,6 +175,15 @@ pub(super) async fn upsert(
     let replaces = replace.is_some();
     let condition = filter_of(condition, parameters.as_deref().filter(|_| !replaces))?;
     let replace = filter_of(replace, parameters.as_deref().filter(|_| replaces))?;
+    let (condition, replace) = (asked.typed(condition).await?, asked.typed(replace).await?);
+    if has_no_items(&rows.rows) && replaces {
+        return Err(at(
+            "rows",
+            "there are none; to only remove the rows of `replace`, use `delete`",
+        ));
+    } else if has_no_items(&rows.rows) && versions.is_empty() {
+        return asked.nothing::<Upserted>().await;
+    }
     let rows = Some(rows.batch(&asked).await?);
     let ((database, collection), options) = (asked.names(), asked.options(&writing));
     let request = v1::UpsertRequest {
@@ -204,7 +216,11 @@ pub(super) async fn update(
     writing: Writing,
 ) -> Result<Reply> {
     let key = asked.tenant(keyed.key.as_deref()).await?.as_ref().map(Tenant::value);
-    let (key, ids, filter, columns) = match (update.rows, update.values, filtered.message()?) {
+    let filter = asked.filter(None, filtered).await?;
+    let (key, ids, filter, columns) = match (update.rows, update.values, filter) {
+        (Some(rows), None, _) if has_no_items(&rows) && versions.is_empty() => {
+            return asked.nothing::<Updated>().await;
+        }
         (Some(rows), None, filter) => {
             let read = |schema: &Schema| {
                 let mut batch = row_batch(schema, &rows, Gaps::Refused, asked.bytes_max)?;
@@ -235,8 +251,11 @@ pub(super) async fn delete(
     writing: Writing,
 ) -> Result<Reply> {
     let key = asked.tenant(keyed.key.as_deref()).await?.as_ref().map(Tenant::value);
-    let filter = filtered.message()?;
+    let filter = asked.filter(None, filtered).await?;
     let ids = match (delete.ids, &filter) {
+        (Some(ids), None) if has_no_items(&ids) && versions.is_empty() => {
+            return asked.nothing::<Deleted>().await;
+        }
         (Some(ids), None) => Some(asked.read(|schema| ids_of(schema, &ids)).await?.1),
         (None, Some(_)) => None,
         _ => return Err(Error::invalid("give either `ids` or `filter`")),

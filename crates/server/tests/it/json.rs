@@ -5,6 +5,7 @@
 mod cluster;
 mod conditions;
 mod faults;
+mod forms;
 mod mcp;
 mod port;
 mod ranking;

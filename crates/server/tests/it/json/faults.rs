@@ -27,9 +27,20 @@ const WRONG: &[(&str, &str, &str)] = &[
     ("insert", r#"{"rows": [{"id": 1, "year": 1.5}]}"#, "rows[0].year"),
     ("insert", r#"{"rows": [{"id": 1, "year": 1, "year": 2}]}"#, "twice"),
     ("insert", r#"{"rows": [{"id": 1, "year": null}]}"#, "not nullable"),
-    ("insert", r#"{"rows": [{"id": 1, "word": "\ud800"}]}"#, "rows[0].word"),
+    (
+        "insert",
+        r#"{"rows": [{"id": 1, "word": "\ud800"}]}"#,
+        "rows[0].word: a text has half of a surrogate pair",
+    ),
     ("insert", r#"{"rows": [{"id": 1, "year": 1}, {"id": 2}]}"#, "rows[1]: it lacks `year`"),
-    ("get", r#"{"ids": [1, 9223372036854775808]}"#, "ids[1]"),
+    ("get", r#"{"ids": [1, 9223372036854775808]}"#, "ids[1]: 9223372036854775808 is outside"),
+    ("get", r#"{"ids": ["0b5f-41"]}"#, r#"`"id": "string"`"#),
+    ("search", r#"{"top_k": 1}"#, "it is called `k`"),
+    ("search", r#"{"limit": 1}"#, "it is called `k`"),
+    ("scroll", r#"{"n_results": 1}"#, "it is called `limit`"),
+    ("count", r#"{"where": "a"}"#, "it is called `filter`"),
+    ("count", r#"{"filter": {"a": 1}}"#, "not an object; a filter is a text, such as"),
+    ("scroll", r#"{"columns": 1}"#, "columns: expected an array, not 1"),
     ("get", r#"{"ids": [1], "session": [{"shard": -1, "index": 1}]}"#, "session[0]"),
     ("update", r#"{"values": {"year": 1}}"#, "`values` and `filter`"),
     ("delete", "{}", "`ids` or `filter`"),
@@ -40,7 +51,7 @@ const WRONG: &[(&str, &str, &str)] = &[
     ("scroll", r#"{"limit": -1}"#, "limit: "),
     ("aggregate", r#"{"figures": ["mean(year)"]}"#, "avg(price)"),
     ("search", "{}", "search for `vector`"),
-    ("search", r#"{"vector": [1, 2, 3, 4], "k": "3"}"#, "k: "),
+    ("search", r#"{"vector": [1, 2, 3, 4], "k": "3"}"#, "k: expected an integer"),
     ("search", r#"{"vector": [1, 2, 3, 4], "exact": true, "effort": 9}"#, "only one of"),
     ("search", r#"{"vector": [1, 2, 3, 4], "fuse": "rrf"}"#, "need both"),
     ("search", r#"{"text": "x"}"#, "text index"),
@@ -74,12 +85,13 @@ async fn faults_are_told_with_their_place() {
         .fails(400, "vectors[0].index: m");
     web.ask("docs/search", json!({ "id": 5 })).await.fails(404, "no row with the id 5");
     web.ask("doc/count", json!({})).await.fails(404, "doc");
+    web.ask("/count", json!({})).await.fails(404, "name is empty");
     web.ask("docs/serach", json!({})).await.fails(404, "did you mean `search`");
     web.send("POST /vicinal.v1.Rows/New", "{}").await.fails(404, "/openapi.json");
     web.send("POST /mcp", "{}").await.fails(404, "mcp.enabled");
     let wrong_method = web.send("GET /v1/collections/docs/count", "").await;
     assert_eq!((wrong_method.status, wrong_method.header("allow")), (405, Some("POST")));
-    web.with("content-encoding", "gzip").send(insert, "{}").await.fails(415, "compressed");
+    web.with("content-encoding", "br").send(insert, "{}").await.fails(415, "compressed");
     web.with("connect-timeout-ms", "soon")
         .send(insert, "{}")
         .await

@@ -75,6 +75,11 @@ async fn the_console_is_served_under_its_policy() {
     let server = TestServer::start().await;
     let web = server.web().with("sec-fetch-site", "cross-site");
     assert_eq!(web.send("GET /console", "").await.header("location"), Some("console/"));
+    web.send("GET /openapi.json", "").await.ok();
+    web.with("origin", "https://evil.test")
+        .send("GET /openapi.json", "")
+        .await
+        .fails(403, "origins");
     let page = web.send("GET /console/", "").await;
     assert!(page.header("content-security-policy").unwrap().starts_with("default-src 'self'"));
     let cached = web.with("if-none-match", page.header("etag").unwrap());
