@@ -2,6 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { buildSync } from "esbuild";
 
 const { version } = JSON.parse(readFileSync("package.json", "utf8"));
 const wanted = /^version = "(.*)"$/m.exec(readFileSync("../../Cargo.toml", "utf8"))?.[1];
@@ -13,7 +14,9 @@ if (version !== wanted) {
 
 mkdirSync("dist", { recursive: true });
 writeFileSync("dist/CACHEDIR.TAG", "Signature: 8a477f597d28d172789f06886806bc55\n");
-for (const name of readdirSync("dist")) if (name !== "CACHEDIR.TAG") rmSync(`dist/${name}`);
+for (const name of readdirSync("dist")) {
+  if (name !== "CACHEDIR.TAG") rmSync(`dist/${name}`, { recursive: true });
+}
 for (const name of ["LICENSE", "NOTICE"]) copyFileSync(`../../${name}`, name);
 try {
   execFileSync(process.execPath, ["scripts/generate.js"], { stdio: "inherit" });
@@ -21,4 +24,11 @@ try {
 } catch (error) {
   console.error(String(error));
   process.exit(1);
+}
+
+// The same as CommonJS, for Jest and for versions of Node that cannot require ESM.
+buildSync({ entryPoints: ["dist/index.js"], outdir: "dist/cjs", bundle: true, format: "cjs" });
+writeFileSync("dist/cjs/package.json", '{"type": "commonjs"}\n');
+for (const name of readdirSync("dist")) {
+  if (name.endsWith(".d.ts")) copyFileSync(`dist/${name}`, `dist/cjs/${name}`);
 }

@@ -46,7 +46,7 @@ export async function* changePages<R>(
   let start: object = since instanceof Date ? { cursor, since } : { cursor, ago_ms: since?.agoMs };
   for (;;) {
     const page = await remote.send("changes", "read", { ...start, encoding: "base64" }, options);
-    const read = rowReader<R>(page.types);
+    const read = rowReader<R>(page.types, remote.channel.integers);
     const changes = page.changes.map(({ position, time, is_deleted: isDeleted, rows }) => {
       return { position, time: new Date(time), isDeleted, rows: rows.map(read) } as Change<R>;
     });

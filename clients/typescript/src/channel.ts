@@ -5,9 +5,16 @@ import { invalid } from "./errors.js";
 import { parseExactly } from "./json.js";
 import { named } from "./names.js";
 import { Session } from "./session.js";
-import type { Balance, CallOptions, ConnectOptions, Consistency, Optional } from "./settings.js";
+import type {
+  Address,
+  Balance,
+  CallOptions,
+  ConnectOptions,
+  Consistency,
+  Optional,
+} from "./settings.js";
 import { type Answer, type Effect, type Lines, type Request, Transport } from "./transport.js";
-import type { Types } from "./values.js";
+import type { Integers, Types } from "./values.js";
 import type { Calls, Routes, Streams } from "./wire.js";
 
 /** A message as a request takes it: each field may be left out, and an integer may be a bigint. */
@@ -58,11 +65,13 @@ export class Channel {
   readonly transport: Transport;
   readonly session = new Session();
   readonly database: string;
+  readonly integers: Integers;
   readonly #defaults: Pick<ReadOptions, "consistency" | "balance">;
 
-  constructor(address: string | readonly string[], options: ConnectOptions) {
+  constructor(address: Address, options: ConnectOptions) {
     this.transport = new Transport(address, options);
     this.database = options.database ?? "default";
+    this.integers = options.integers ?? "bigint";
     this.#defaults = { consistency: options.consistency, balance: options.balance };
     this.session.advance(options.session);
   }

@@ -312,7 +312,7 @@ export class Collection<R extends object = Row> {
     const wanted = { ids, columns, encoding: "base64", with_versions: true, consistency: "strong" };
     for (;;) {
       const answer = await this.#remote.send("get", "read", wanted, options);
-      const [row] = readRows<Selected<R, Names | "id">>(answer).rows;
+      const [row] = readRows<Selected<R, Names | "id">>(answer, this.#channel.integers).rows;
       if (row === undefined) return false;
       const values = await change(row);
       const types = needsTypes(values) ? await this.#types(options) : undefined;
@@ -411,7 +411,8 @@ export class Collection<R extends object = Row> {
   ): Promise<Rows<Selected<R, Names | "id">>> {
     const fields = { ids: idList(ids), encoding: "base64" };
     if (fields.ids.length === 0) return { rows: [], missingRows: [] };
-    return readRows(await this.#remote.read("get", fields, options as GetOptions<string> & Keyed));
+    const answer = await this.#remote.read("get", fields, options as GetOptions<string> & Keyed);
+    return readRows(answer, this.#channel.integers);
   }
 
   /** Counts all rows, or those that pass a filter. */
@@ -427,7 +428,7 @@ export class Collection<R extends object = Row> {
     let cursor: string | null | undefined;
     do {
       const answer = await this.#remote.read("scroll", { limit, cursor, encoding: "base64" }, rest);
-      const page = readRows<Selected<R, Names | "id">>(answer);
+      const page = readRows<Selected<R, Names | "id">>(answer, this.#channel.integers);
       if (page.rows.length > 0 || page.missingRows.length > 0) yield page;
       cursor = answer.next;
     } while (cursor);
@@ -448,8 +449,8 @@ export class Collection<R extends object = Row> {
   /** Counts rows by groups, and computes figures of each group. */
   async aggregate(options: AggregateOptions = {}): Promise<Groups> {
     const answer = await this.#remote.read("aggregate", {}, options);
-    const groups = answer.groups.map(rowReader<Record<string, Value>>(answer.types));
-    return { groups, groupCount: answer.group_count, count: answer.count };
+    const read = rowReader<Record<string, Value>>(answer.types, this.#channel.integers);
+    return { groups: answer.groups.map(read), groupCount: answer.group_count, count: answer.count };
   }
 
   /** Draws a sample of the vectors as points in a plane. This takes up to some seconds. */
@@ -463,7 +464,7 @@ export class Collection<R extends object = Row> {
   ): Promise<Hits<R, Names>> {
     const [fields, options] = sought<Sought & SearchOptions>(request);
     const answer = await this.#remote.read("search", { ...fields, encoding: "base64" }, options);
-    return readHits(answer, options);
+    return readHits(answer, options, this.#channel.integers);
   }
 
   /** Searches for each of any number of vectors, sentences, texts or trees. */
@@ -483,7 +484,7 @@ export class Collection<R extends object = Row> {
       const fields: typeof what & { cursor: string } = { ...what, cursor };
       const all = { ...fields, k: options.k ?? 100, encoding: "base64" };
       const answer: AnswerOf<"search"> = await this.#remote.read("search", all, options);
-      const page = readHits<R, Names>(answer, options);
+      const page = readHits<R, Names>(answer, options, this.#channel.integers);
       if (page.hits.length > 0 || page.missingRows.length > 0) yield page;
       cursor = answer.next;
     } while (cursor);

@@ -7,7 +7,7 @@ import type { Model } from "./embedding.js";
 import { tolerating, VicinalError } from "./errors.js";
 import { type Moment, momentFields } from "./history.js";
 import { parted } from "./names.js";
-import type { CallOptions, ConnectOptions, Optional, Position } from "./settings.js";
+import type { Address, CallOptions, ConnectOptions, Optional, Position } from "./settings.js";
 import { checkId, type Id, type Row } from "./values.js";
 import type { Calls, Routes, Streams } from "./wire.js";
 
@@ -48,14 +48,27 @@ type MonitorOptions = CallOptions &
  * For a cluster, give a list of addresses, or separate them by commas.
  */
 export function connect(
-  address: string | readonly string[] = "127.0.0.1:7879",
+  address?: Address,
+  options?: ConnectOptions & { integers?: "bigint" | undefined },
+): Database;
+export function connect(
+  address: Address | undefined,
+  options: ConnectOptions & { integers: "number" },
+): Database<Row<number>>;
+export function connect(
+  address: Address | undefined,
+  options: ConnectOptions & { integers: "string" },
+): Database<Row<string>>;
+export function connect(address?: Address, options?: ConnectOptions): Database;
+export function connect(
+  address: Address = "127.0.0.1:7879",
   options: ConnectOptions = {},
-): Database {
+): Database<object> {
   return new Database(new Channel(address, options));
 }
 
 /** A connection to a database of a server. It holds no socket, and needs no closing. */
-export class Database {
+export class Database<Usual extends object = Row> {
   readonly #channel: Channel;
 
   /** @internal Use `connect`. */
@@ -74,12 +87,12 @@ export class Database {
   }
 
   /** Returns a collection by name or alias, without asking whether it exists. */
-  collection<R extends object = Row>(name: string): Collection<R> {
+  collection<R extends object = Usual>(name: string): Collection<R> {
     return new Collection(this.#channel, name);
   }
 
   /** Creates a collection. With `existOk`, it opens one that `apply` would not change. */
-  async create<R extends object = Row>(
+  async create<R extends object = Usual>(
     name: string,
     declaration: Declaration,
     { existOk, ...options }: CallOptions & Optional<{ existOk: boolean }> = {},

@@ -48,7 +48,7 @@ export async function fill(
       done[count] += Number(answer[count] ?? 0);
     }
     for (const { id, key, reason = "" } of answer.refused) {
-      done.refused.push({ id: idOf(id), ...(key && { key: idOf(key) }), reason });
+      done.refused.push({ id: idOf(id, channel), ...(key && { key: idOf(key, channel) }), reason });
     }
     progress?.(done.embedded);
     cursor = answer.next;
@@ -56,7 +56,7 @@ export async function fill(
   return done;
 }
 
-function idOf(value: object | undefined): bigint | string {
+function idOf(value: object | undefined, { integers }: Channel): bigint | string {
   const { intValue, stringValue } = value as { intValue: string; stringValue?: string };
-  return stringValue ?? BigInt(intValue);
+  return stringValue ?? (integers === "bigint" ? BigInt(intValue) : intValue);
 }

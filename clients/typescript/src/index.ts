@@ -38,11 +38,19 @@ export type {
   SoughtBatch,
   Stage,
 } from "./searching.js";
-export type { Balance, CallOptions, ConnectOptions, Consistency, Position } from "./settings.js";
+export type {
+  Address,
+  Balance,
+  CallOptions,
+  ConnectOptions,
+  Consistency,
+  Position,
+} from "./settings.js";
 export type { Tenant } from "./tenants.js";
 export type {
   Filtered,
   Id,
+  Integers,
   Json,
   Keyed,
   MultiVector,

@@ -48,8 +48,9 @@ function writeObject(value: object, place: Place): string {
   };
   if (Array.isArray(value) && value.length > 0 && isAllFinite(value)) return JSON.stringify(value);
   if (!(value instanceof Map)) {
-    if ("toJSON" in value && typeof value.toJSON === "function" && !ArrayBuffer.isView(value)) {
-      return inner(value.toJSON(), "toJSON()");
+    const { toJSON } = value as { toJSON?: unknown };
+    if (typeof toJSON === "function" && toJSON !== plainJson && !ArrayBuffer.isView(value)) {
+      return inner(toJSON.call(value), "toJSON()");
     }
     if (Symbol.iterator in value) {
       return `[${Array.from(value as Iterable<unknown>, inner).join(",")}]`;
@@ -74,6 +75,20 @@ function isAllFinite(items: unknown[]): boolean {
 function refuse(place: Place, why: string): never {
   const path = place.map((key) => (typeof key === "number" ? `[${key}]` : key && `.${key}`));
   throw invalid(`${path.join("").replace(/^\./, "")}: ${why}`);
+}
+
+/** Lets `JSON.stringify` write a vector as an array, and the bigints of a document as texts. */
+export function serializable<T>(value: T): T {
+  if (typeof value !== "object" || value === null) return value;
+  const items = ArrayBuffer.isView(value) ? undefined : Object.values(value).map(serializable);
+  const isPlain = items?.every((item) => typeof item !== "bigint") || "toJSON" in value;
+  return isPlain ? value : Object.defineProperty(value, "toJSON", { value: plainJson });
+}
+
+function plainJson(this: object): unknown {
+  const plain = (item: unknown) => (typeof item === "bigint" ? String(item) : item);
+  if (Symbol.iterator in this) return Array.from(this as Iterable<unknown>, plain);
+  return Object.fromEntries(Object.entries(this).map(([key, item]) => [key, plain(item)]));
 }
 
 /** Like `JSON.parse`, but an integer that a number would round becomes a bigint. */

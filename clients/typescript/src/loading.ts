@@ -3,6 +3,7 @@
 import { type Copies, weakest } from "./copies.js";
 import { canceled, invalid, reasonOf, VicinalError } from "./errors.js";
 import { stringify, Verbatim } from "./json.js";
+import { Parts } from "./parts.js";
 import { checkId, type Id, needsTypes, packedRow, type Types } from "./values.js";
 
 /** Large enough to hide the cost of a request, and small enough to be repeated. */
@@ -159,6 +160,7 @@ class Batches {
   acknowledged = 0;
   readonly written: Written = { inserted: 0, updated: 0, skipped: [] };
   readonly #plan: Plan;
+  readonly #parts = new Parts();
   /** The rows by their tenants and ids. */
   #rows = new Map<string, Held>();
   /** The column of the tenants. It is null until it has been asked for. */
@@ -202,7 +204,11 @@ class Batches {
   async flush(): Promise<void> {
     const rows = [...this.#rows.values()];
     [this.#rows, this.#characters, this.#dueMs] = [new Map(), 0, Infinity];
-    if (rows.length === 0) return;
+    const sizes = rows.map((row) => row.text.length);
+    await this.#parts.send(sizes, (start, end) => this.#send(rows.slice(start, end)));
+  }
+
+  async #send(rows: Held[]): Promise<void> {
     const json = new Verbatim(`[${rows.map((row) => row.text).join(",")}]`);
     const outcome = await this.#plan.send(json).catch((error: unknown) => {
       throw error instanceof VicinalError ? renumbered(error, "rows", this.acknowledged) : error;

@@ -7,7 +7,7 @@ import { named, parted } from "./names.js";
 import type { Remote } from "./remote.js";
 import type { Optional } from "./settings.js";
 import { timeOf } from "./times.js";
-import type { Filtered, IdOf, Row, Value } from "./values.js";
+import { type Filtered, type IdOf, presented, type Row, type Value } from "./values.js";
 import type { vicinal_v1_ColumnValues } from "./wire.js";
 
 export type MapOptions = ReadOptions &
@@ -57,12 +57,13 @@ export async function drawMap<R>(remote: Remote, given: MapOptions): Promise<Pic
   const request = { ...rest, collection: remote.name, filter: passing, options };
   const answer = await remote.channel.call("Search/Map", request, call);
   const { ints, strings } = answer.ids ?? {};
+  const shown = <T>(value: T) => presented(value, remote.channel.integers) as T;
   return {
-    ids: (ints?.values.map(BigInt) ?? strings?.values ?? []) as IdOf<R>[],
-    keys: valuesOf(answer.keys ?? {}),
-    points: new Float32Array(fromBase64(answer.points ?? "")),
-    colours: valuesOf(answer.colours ?? {}),
-    queryPoints: new Float32Array(fromBase64(answer.queryPoints ?? "")),
+    ids: (ints?.values.map(BigInt).map(shown) ?? strings?.values ?? []) as IdOf<R>[],
+    keys: valuesOf(answer.keys ?? {}).map(shown),
+    points: shown(new Float32Array(fromBase64(answer.points ?? ""))),
+    colours: valuesOf(answer.colours ?? {}).map(shown),
+    queryPoints: shown(new Float32Array(fromBase64(answer.queryPoints ?? ""))),
     queryRows: answer.queryRows,
     passingRows: Number(answer.passingRows),
     missingRows: answer.missingRows,

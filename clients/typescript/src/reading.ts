@@ -4,11 +4,13 @@ import type { ReadOptions } from "./channel.js";
 import { type CountOptions, told } from "./copies.js";
 import { VicinalError } from "./errors.js";
 import { BATCH_ROWS } from "./loading.js";
+import { Parts } from "./parts.js";
 import type { Remote } from "./remote.js";
 import {
   checkId,
   type Filtered,
   type Id,
+  type Integers,
   type Keyed,
   type Row,
   rowReader,
@@ -32,8 +34,8 @@ interface WireRows {
   missing_rows?: string[] | undefined;
 }
 
-export function readRows<R>({ rows, types, missing_rows }: WireRows): Rows<R> {
-  return { rows: rows.map(rowReader<R>(types)), missingRows: missing_rows ?? [] };
+export function readRows<R>({ rows, types, missing_rows }: WireRows, integers: Integers): Rows<R> {
+  return { rows: rows.map(rowReader<R>(types, integers)), missingRows: missing_rows ?? [] };
 }
 
 /** Takes one id or many. A string is one. */
@@ -51,13 +53,17 @@ export async function deleteIds(
   { onCopies, ...options }: CountOptions & Keyed,
 ): Promise<number> {
   const unique = [...new Map(all.map((id) => [String(id), id])).values()];
+  const parts = new Parts();
   let deleted = 0;
   for (let start = 0; start < unique.length; start += BATCH_ROWS) {
-    const ids = unique.slice(start, start + BATCH_ROWS);
+    const sizes = unique.slice(start, start + BATCH_ROWS).map((id) => `${id},`.length);
     try {
-      deleted += told(await remote.send("delete", "write", { ids }, options), onCopies).deleted;
+      await parts.send(sizes, async (from, to) => {
+        const ids = unique.slice(start + from, start + to);
+        deleted += told(await remote.send("delete", "write", { ids }, options), onCopies).deleted;
+      });
     } catch (error) {
-      if (start === 0 || !(error instanceof VicinalError)) throw error;
+      if ((start === 0 && deleted === 0) || !(error instanceof VicinalError)) throw error;
       throw new VicinalError(error.code, `${error.message}; ${deleted} rows were deleted`, error);
     }
   }
@@ -82,7 +88,7 @@ export async function* exportPages<R>(
     }
     const page = channel.read(line, head.types) as WireRows;
     count += page.rows.length;
-    if (page.rows.length > 0) yield readRows({ ...page, types: head.types });
+    if (page.rows.length > 0) yield readRows({ ...page, types: head.types }, channel.integers);
   }
   // A proxy may end an answer properly although the server did not.
   if (count !== head?.count) throw lines.brokenOff(`after ${count} of ${head?.count} rows`);

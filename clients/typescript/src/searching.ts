@@ -6,6 +6,7 @@ import { type Highlight, indexer } from "./highlights.js";
 import { stringify, Verbatim } from "./json.js";
 import { BATCH_CHARACTERS, renumbered } from "./loading.js";
 import { snake } from "./names.js";
+import { Parts } from "./parts.js";
 import type { Remote } from "./remote.js";
 import type { Optional } from "./settings.js";
 import {
@@ -13,6 +14,7 @@ import {
   type Filtered,
   type Id,
   type IdOf,
+  type Integers,
   type Keyed,
   packed,
   type Row,
@@ -272,13 +274,18 @@ function wireStage(stage: Stage): object {
 
 type WireHits = Omit<AnswerOf<"search">, "next">;
 
-export function readHits<R, Names>(answer: WireHits, options: SearchOptions): Hits<R, Names> {
+export function readHits<R, Names>(
+  answer: WireHits,
+  options: SearchOptions,
+  integers: Integers,
+): Hits<R, Names> {
   const { types } = answer;
-  const readRow = rowReader<Record<string, unknown>>(types);
+  const readRow = rowReader<Record<string, unknown>>(types, integers);
   const hits = answer.hits.map((wire) => {
     const row = readRow(wire.row);
-    const hit = { ...wire, id: readValue(wire.id, types.id), row } as unknown as Hit;
-    if (options.groupBy) hit.group = readValue(wire.group ?? null, types[options.groupBy]);
+    const hit = { ...wire, id: readValue(wire.id, types.id, integers), row } as unknown as Hit;
+    if (options.groupBy)
+      hit.group = readValue(wire.group ?? null, types[options.groupBy], integers);
     if (options.highlight || options.snippets)
       hit.highlights = (wire.highlights ?? []).map((it) => placed(it, row));
     return hit as unknown as Hit<R, Names>;
@@ -293,7 +300,7 @@ export function readHits<R, Names>(answer: WireHits, options: SearchOptions): Hi
   if (answer.total != null) {
     found.total = Number(answer.total);
     found.totalIsBounded = answer.total_is_bounded ?? false;
-    found.facets = (answer.facets ?? []).map((it) => readFacet(it, types[it.column]));
+    found.facets = (answer.facets ?? []).map((it) => readFacet(it, types[it.column], integers));
   }
   if (answer.ended_by_depth) found.endedByDepth = true;
   return found;
@@ -302,8 +309,10 @@ export function readHits<R, Names>(answer: WireHits, options: SearchOptions): Hi
 function readFacet(
   facet: NonNullable<WireHits["facets"]>[number],
   type: string | undefined,
+  integers: Integers,
 ): FacetCounts {
-  const read = (wire: unknown) => readValue(wire ?? null, type?.replace(/^array<(.*)>$/, "$1"));
+  const read = (wire: unknown) =>
+    readValue(wire ?? null, type?.replace(/^array<(.*)>$/, "$1"), integers);
   const values = facet.values.map(({ value, range, count }) => ({
     value: read(value),
     ...(range && { range: [read(range[0]), read(range[1])] as [Value, Value] }),
@@ -347,10 +356,7 @@ export async function searchBatch<R, Names>(
   const queriesMax = abouts ? BATCH_SENTENCES : BATCH_QUERIES;
   const countMax = Math.max(Math.min(queriesMax, Math.floor(BATCH_HITS / hitCount)) || 1, 1);
   const found: Hits<R, Names>[] = [];
-  for (let [start, end] = [0, 0]; start < count; start = end) {
-    for (let size = 0; end < Math.min(count, start + countMax) && size < BATCH_CHARACTERS; end++) {
-      for (const list of lists) size += list?.[end]?.text.length ?? 0;
-    }
+  const send = async (start: number, end: number) => {
     const [vectors, abouts, texts, queries] = lists.map((list) => list?.slice(start, end));
     const fields = { vectors, abouts, texts, queries, encoding: "base64" };
     const answer = await remote.read("search_batch", fields, options).catch((error: unknown) => {
@@ -358,7 +364,19 @@ export async function searchBatch<R, Names>(
         ? renumbered(error, "vectors|abouts|texts|queries", start)
         : error;
     });
-    for (const result of answer.results) found.push(readHits({ ...answer, ...result }, options));
+    for (const result of answer.results) {
+      found.push(readHits({ ...answer, ...result }, options, remote.channel.integers));
+    }
+  };
+  const parts = new Parts();
+  for (let [start, end] = [0, 0]; start < count; start = end) {
+    const sizes: number[] = [];
+    for (let size = 0; end < Math.min(count, start + countMax) && size < BATCH_CHARACTERS; end++) {
+      const own = lists.reduce((sum, list) => sum + (list?.[end]?.text.length ?? 0), 0);
+      sizes.push(own);
+      size += own;
+    }
+    await parts.send(sizes, (from, to) => send(start + from, start + to));
   }
   return found;
 }

@@ -2,6 +2,10 @@
 
 import { toBase64 } from "./base64.js";
 import { invalid } from "./errors.js";
+import type { Integers } from "./values.js";
+
+/** The HTTP port of a server, or those of the nodes of a cluster. */
+export type Address = string | URL | readonly (string | URL)[];
 
 export type Consistency = "strong" | "session" | "bounded" | "eventual";
 export type Balance = "least" | "round_robin" | "hash";
@@ -37,6 +41,10 @@ export type ConnectOptions = Optional<{
   balance: Balance;
   /** The `session` of another connection, whose writes this one shall see. */
   session: readonly Position[];
+  /** The type of integer ids and `int64` in answers. Any but "bigint" lets `JSON.stringify` take them. */
+  integers: Integers;
+  /** Are sent with every request, such as those that a gateway asks for. */
+  headers: Readonly<Record<string, string>> | Headers;
   /** In place of the runtime's `fetch`, such as one with a proxy or a client certificate. */
   fetch: (url: string, init: RequestInit) => Promise<Response>;
 }>;
@@ -66,13 +74,16 @@ const CONNECT_KEYS = Object.keys({
   consistency: 0,
   balance: 0,
   session: 0,
+  integers: 0,
+  headers: 0,
   fetch: 0,
 } satisfies Required<Record<keyof ConnectOptions, 0>>);
 
 /** Checks the options, and returns the addresses as URLs without a slash at the end. */
-export function checked(address: string | readonly string[], options: ConnectOptions): string[] {
-  if (typeof address !== "string" && !Array.isArray(address)) {
-    throw invalid("give the address first, as a text or a list, and then the options");
+export function checked(address: Address, options: ConnectOptions): string[] {
+  const isOne = typeof address === "string" || address instanceof URL;
+  if (!isOne && !Array.isArray(address)) {
+    throw invalid("give the address first, as a text, a URL or a list, and then the options");
   }
   checkKeys(options, CONNECT_KEYS);
   const { key, user, password, retries = 0, timeoutMs = Infinity } = options;
@@ -86,16 +97,37 @@ export function checked(address: string | readonly string[], options: ConnectOpt
   checkTimeout(timeoutMs);
   checkChoice("consistency", options.consistency, ["strong", "session", "bounded", "eventual"]);
   checkChoice("balance", options.balance, ["least", "round_robin", "hash"]);
-  const given = typeof address === "string" ? address.split(",") : address;
+  checkChoice("integers", options.integers, ["bigint", "number", "string"]);
+  const given = typeof address === "string" ? address.split(",") : [address].flat();
   if (given.length === 0) throw invalid("the list of addresses is empty; give at least one");
   const urls = given.map(urlOf);
   const exposed = urls.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
-  if (exposed && (key ?? user) !== undefined && options.allowPlaintext !== true) {
+  const secret = key ?? user ?? extraHeaders(options).authorization;
+  if (exposed && secret !== undefined && options.allowPlaintext !== true) {
     throw invalid(
       `credentials would go to ${exposed.host} without TLS; use https://, or give \`allowPlaintext: true\``,
     );
   }
   return urls.map((url) => url.origin + url.pathname.replace(/\/+$/, ""));
+}
+
+/** The option `headers`, with its names in lower case. */
+export function extraHeaders({ headers, key, user }: ConnectOptions): Record<string, string> {
+  const all: Record<string, string> = {};
+  if (headers === undefined) return all;
+  try {
+    new Headers(headers).forEach((value, name) => {
+      all[name] = value;
+    });
+  } catch {
+    // The runtime's error would quote the value, which may be a secret.
+    throw invalid("`headers` has a name or a value that no header can have");
+  }
+  const own = ["content-type", "content-length", "connect-timeout-ms", "idempotency-key"];
+  if ((key ?? user) !== undefined) own.push("authorization");
+  const taken = own.find((name) => name in all);
+  if (taken) throw invalid(`the client sets the header \`${taken}\` itself; leave it out`);
+  return all;
 }
 
 export function checkTimeout(timeoutMs: number): void {
@@ -133,7 +165,7 @@ function checkChoice(name: string, given: string | undefined, choices: string[])
   }
 }
 
-function urlOf(address: string): URL {
+function urlOf(address: string | URL): URL {
   const text = String(address).trim();
   if (text.includes("@")) throw invalid("an address holds no credentials; give `key` or `user`");
   const wrong = `"${text}" is no address; give host:port or https://host:port`;

@@ -19,6 +19,7 @@ export interface Tenant {
 
 export async function listTenants(remote: Remote, options: ReadOptions): Promise<Tenant[]> {
   const found: Tenant[] = [];
+  const { integers } = remote.channel;
   let after: string | null | undefined;
   do {
     const fields = { limit: PAGE_TENANTS, after };
@@ -26,7 +27,7 @@ export async function listTenants(remote: Remote, options: ReadOptions): Promise
     const type = answer.types.key;
     const isNumber = type !== "string" && type !== "int64";
     for (const it of answer.tenants) {
-      const key = isNumber ? Number(it.key) : (readValue(it.key, type) as Tenant["key"]);
+      const key = isNumber ? Number(it.key) : (readValue(it.key, type, integers) as Tenant["key"]);
       found.push({ ...it, key });
     }
     after = answer.next;

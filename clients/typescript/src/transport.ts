@@ -4,12 +4,14 @@ import { Attempt, wasNeverSent } from "./attempt.js";
 import { canceled, invalid, reasonOf, VicinalError } from "./errors.js";
 import { stringify } from "./json.js";
 import {
+  type Address,
   authorization,
   type CallOptions,
   type ConnectOptions,
   checked,
   checkKeys,
   checkTimeout,
+  extraHeaders,
 } from "./settings.js";
 
 /** Five retries then take about three seconds, which is as long as a restart or an election. */
@@ -57,14 +59,16 @@ export interface Lines extends AsyncIterable<Answer> {
 export class Transport {
   readonly addresses: readonly string[];
   readonly #options: ConnectOptions;
+  readonly #headers: Record<string, string>;
   /** The address that is used until it fails. */
   #current = 0;
   /** The answered calls that past retries still have to be paid with. */
   #retryCalls = 0;
 
-  constructor(address: string | readonly string[], options: ConnectOptions) {
+  constructor(address: Address, options: ConnectOptions) {
     this.addresses = checked(address, options);
     this.#options = { ...options };
+    this.#headers = extraHeaders(options);
   }
 
   get address(): string {
@@ -117,7 +121,7 @@ export class Transport {
     for (let [round, tried] = [0, 0]; ; ) {
       if (signal?.aborted) throw canceled(signal);
       const address = this.addresses[place] as string;
-      const headers = { ...fixed, ...(await this.#credentials()) };
+      const headers = { ...this.#headers, ...fixed, ...(await this.#credentials()) };
       const init = { method: request.method, headers, body, redirect: "manual" } as const;
       const attempt = new Attempt(address, timeoutMs, signal);
       try {

@@ -2,10 +2,14 @@
 
 import { fromBase64, toBase64 } from "./base64.js";
 import { invalid } from "./errors.js";
+import { serializable } from "./json.js";
 import { timeOf } from "./times.js";
 
-/** Answers have a bigint or a string. Requests also take a whole number up to 2^53 − 1. */
+/** Answers have it as `integers` says. A number is whole, and at most 2^53 − 1. */
 export type Id = bigint | string | number;
+
+/** How answers have integer ids and `int64`. With "number", those beyond 2^53 − 1 are strings. */
+export type Integers = "bigint" | "number" | "string";
 
 /** A document of a `json` column. Integers beyond 2^53 − 1 are bigints. */
 export type Json = null | boolean | number | bigint | string | Json[] | { [key: string]: Json };
@@ -37,8 +41,8 @@ export type Value = Json | Date | Date[] | AnyVector;
 type AnyVector = Vector | SparseVector | MultiVector;
 
 /** A row of a collection whose columns the program does not declare. */
-export interface Row {
-  id: bigint | string;
+export interface Row<Integer extends Id = bigint> {
+  id: Integer | string;
   [column: string]: Value;
 }
 
@@ -63,7 +67,7 @@ export type RowInput<R> = string extends keyof R
   : { readonly id: IdInput<R> } & Values<R>;
 
 export type IdOf<R> = R extends { id: infer Own } ? Own : bigint | string;
-export type IdInput<R> = Written<IdOf<R>>;
+export type IdInput<R> = Written<IdOf<R>> | (Row<string> extends R ? Id : never);
 
 /** The names of columns. "*" is all scalar columns, and "**" adds the vectors. */
 export type Column<R> = (keyof R & string) | "*" | "**";
@@ -171,27 +175,41 @@ const READERS = new Map<string, Reader>([
   ["sparse", (it: SparseVector) => ({ indices: it.indices, values: it.values.map(Number) })],
 ]);
 
-function readerOf(type: string): Reader | undefined {
+/** A value in the form that a connection's `integers` asks for. */
+export function presented<T>(value: T, integers: Integers): T | number | string {
+  if (integers === "bigint") return value;
+  if (typeof value !== "bigint") return serializable(value);
+  const number = Number(value);
+  return integers === "number" && Number.isSafeInteger(number) ? number : String(value);
+}
+
+function readerOf(type: string, integers: Integers): Reader | undefined {
   const item = /^array<(.*)>$/.exec(type)?.[1];
   if (item !== undefined) {
-    const read = readerOf(item);
+    const read = readerOf(item, integers);
     return read && ((items: never[]) => items.map((it) => read(it)));
   }
+  const read = exactReaderOf(type);
+  if (integers === "bigint" || !(read || type === "json")) return read;
+  return (wire) => presented(read ? read(wire) : wire, integers);
+}
+
+function exactReaderOf(type: string): Reader | undefined {
   const floats = (text: string) => new Float32Array(fromBase64(text));
   if (type.startsWith("multi<")) return (texts: string[]) => texts.map(floats);
   return READERS.get(type) ?? (type.startsWith("vector<") ? floats : undefined);
 }
 
 /** Reads one value of an answer. */
-export function readValue(wire: unknown, type: string | undefined): Value {
-  const read = wire === null || type === undefined ? undefined : readerOf(type);
+export function readValue(wire: unknown, type: string | undefined, integers: Integers): Value {
+  const read = wire === null || type === undefined ? undefined : readerOf(type, integers);
   return (read ? read(wire as never) : wire) as Value;
 }
 
 /** Returns a function that converts the rows of an answer in place. */
-export function rowReader<R>(types: Types): (row: object) => R {
+export function rowReader<R>(types: Types, integers: Integers): (row: object) => R {
   const readers = Object.entries(types).flatMap(([name, type]) => {
-    const read = readerOf(type);
+    const read = readerOf(type, integers);
     return read ? [{ name, read }] : [];
   });
   return (wire) => {
