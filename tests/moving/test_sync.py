@@ -88,12 +88,12 @@ def test_a_kill_before_the_acknowledgement_loses_nothing(sql, line, model, bug):
 def test_kills_of_all_three_leave_equal_rows(sql, line, server):
     draw = random.Random(1)
     with started(line) as sync:
-        for party in [sync, server, sql, sync] * 2:
+        for party in [sync, server, None, sync] * 2:
             for _ in range(10):
                 key, n = draw.randrange(80), draw.randrange(100, 10**9)
                 sql(f"""DELETE FROM docs WHERE id = {n % 80}; UPDATE docs SET id = {n} WHERE id = {n % 79};
                     INSERT INTO docs VALUES ({key}, 'text {n}') ON CONFLICT (id) DO UPDATE SET n = {n}""")
-            if party is sql:
+            if party is None:
                 sql.crash()
             else:
                 party.kill()

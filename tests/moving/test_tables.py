@@ -64,8 +64,8 @@ def test_every_type_arrives_by_import_and_by_sync(sql):
     sql(f"""CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('good', 'so so');
         CREATE DOMAIN amount AS int; CREATE TYPE pair AS (n int, s text);
         CREATE TABLE docs (id int PRIMARY KEY, {", ".join(f"c{at} {of[0]}" for at, of in enumerate(TYPES))})""")
-    for number, values in enumerate([[of[1] for of in TYPES], [None] * len(TYPES)]):
-        sql(f"INSERT INTO docs VALUES ({number}{', %s' * len(TYPES)})", *values)
+    sql(f"INSERT INTO docs VALUES (0{', %s' * len(TYPES)})", *(of[1] for of in TYPES))
+    sql("INSERT INTO docs VALUES (1)")
     wanted = {f"c{at}": of[2] for at, of in enumerate(TYPES)}
     url = f"'{sql.url}?options=-c%20TimeZone=Asia/Tokyo%20-c%20extra_float_digits=0' --table docs --metric ip"
     vicinal(f"import -c once {url}")
@@ -130,10 +130,10 @@ def test_views_arrays_and_bad_rows_are_imported_as_files_are(sql):
 
 
 def test_the_printed_statements_are_all_that_a_role_needs(sql):
-    sql("""CREATE ROLE "App" LOGIN PASSWORD 's3:cret'; CREATE UNLOGGED TABLE docs (id int PRIMARY KEY, v vector(1));
-        INSERT INTO docs VALUES (1, '[1]'); ALTER TABLE docs ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY NOTHING""")
     sql("ALTER SYSTEM SET wal_level = replica")
     sql.crash()
+    sql("""CREATE ROLE "App" LOGIN PASSWORD 's3:cret'; CREATE UNLOGGED TABLE docs (id int PRIMARY KEY, v vector(1));
+        INSERT INTO docs VALUES (1, '[1]'); ALTER TABLE docs ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY NOTHING""")
     line = f"sync --from {sql.url.replace('postgres@', 'App@')} --table docs -c docs"
     assert "PGPASSWORD" in vicinal(line, 1)
     for _ in range(3):

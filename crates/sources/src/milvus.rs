@@ -46,9 +46,7 @@ impl Move {
         let theirs = call!(from, DescribeCollectionRequest {} => DescribeCollectionResponse)?;
         // A source that is not loaded fails here, and leaves nothing behind.
         count(&from)?;
-        let mut schema = theirs.schema.unwrap_or_default();
-        (schema.name, schema.db_name) = (name.to_owned(), String::new());
-        schema.fields.retain(|field| !field.is_dynamic);
+        let schema = declared(theirs.schema.unwrap_or_default(), name);
         let key = schema.fields.iter().find(|field| field.is_primary_key);
         let key = key.ok_or_else(|| Error::new(format!("{address} has no primary key")))?;
         let lends_keys = (key.auto_id || schema.auto_id)
@@ -166,6 +164,21 @@ impl Move {
         }
         Ok((found, bytes))
     }
+}
+
+/// A described schema as a client would declare it.
+fn declared(mut schema: schema::CollectionSchema, name: &str) -> schema::CollectionSchema {
+    (schema.name, schema.db_name) = (name.to_owned(), String::new());
+    schema.fields.retain(|field| !field.is_dynamic);
+    // Milvus Lite does not keep the length of an array's strings.
+    for field in &mut schema.fields {
+        let has_strings =
+            [field.data_type(), field.element_type()].contains(&schema::DataType::VarChar);
+        if has_strings && field.type_params.iter().all(|of| of.key != "max_length") {
+            field.type_params.push(pair("max_length", "65535"));
+        }
+    }
+    schema
 }
 
 fn pair(key: &str, value: &str) -> common::KeyValuePair {
