@@ -21,6 +21,7 @@ COPY kernels kernels
 COPY crates crates
 COPY clients clients
 COPY configs configs
+COPY docs docs
 COPY tests tests
 RUN cargo build --profile dist --workspace --bins --locked \
     && strip --strip-debug target/dist/vicinal
