@@ -11,22 +11,23 @@ use crate::tree;
 /// The allowed dependencies between our crates. All others are forbidden.
 const LAYERS: &[(&str, &[&str])] = &[
     ("types", &[]),
+    ("os", &[]),
     ("api", &["types"]),
     ("forms", &["types", "api"]),
     ("balance", &[]),
     ("multiplex", &[]),
     ("distance", &["types"]),
-    ("storage", &["types"]),
-    ("exec", &["types"]),
+    ("storage", &["os", "types"]),
+    ("exec", &["os", "types"]),
     ("filter", &["types"]),
     ("text", &["types"]),
     ("postings", &["types", "distance", "text"]),
-    ("index", &["types", "distance"]),
+    ("index", &["os", "types", "distance"]),
     ("projection", &["types", "distance"]),
     ("scalar", &["types", "filter"]),
     ("access", &["types", "storage", "filter"]),
     ("planner", &["types"]),
-    ("machine", &["types", "distance", "storage", "exec", "planner"]),
+    ("machine", &["os", "types", "distance", "storage", "exec", "planner"]),
     ("cluster", &["types", "storage"]),
     ("tier", &["types", "storage"]),
     ("store", &["types", "storage", "config"]),
@@ -54,11 +55,12 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     ("config", &["access", "storage", "types"]),
     ("models", &["access", "config", "types"]),
-    ("observe", &["config", "distance", "types"]),
+    ("observe", &["os", "config", "distance", "types"]),
     ("transport", &["access", "api", "config", "engine", "multiplex", "storage", "types"]),
     (
         "gate",
         &[
+            "os",
             "access",
             "api",
             "config",
@@ -134,13 +136,17 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("client", &["api", "types", "balance", "multiplex"]),
     ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
+    ("sources", &["types", "client", "files"]),
     ("terminal", &["types", "api", "forms", "filter", "config", "client", "files"]),
-    ("commands", &["types", "api", "forms", "filter", "client", "files", "terminal"]),
+    ("commands", &["types", "api", "forms", "filter", "client", "files", "terminal", "import"]),
     ("admin", &["types", "storage", "filter", "access", "client", "terminal"]),
-    ("import", &["types", "text", "access", "client", "files", "terminal"]),
+    ("import", &["types", "text", "access", "client", "files", "sources", "terminal"]),
     (
         "bench",
-        &["types", "storage", "index", "gpu", "planner", "config", "client", "files", "terminal"],
+        &[
+            "os", "types", "storage", "index", "gpu", "planner", "config", "client", "files",
+            "terminal",
+        ],
     ),
     ("tune", &["types", "index", "planner", "config", "client", "files", "terminal", "bench"]),
     (
@@ -182,10 +188,11 @@ const TESTS: &str = "vicinal-tests";
 const WIRE: [&str; 4] = ["prost", "protobuf", "protox", "tonic"];
 
 /// Our crates that may use the protobuf crates.
-const WIRE_HOMES: [&str; 11] = [
+const WIRE_HOMES: [&str; 12] = [
     "api",
     "multiplex",
     "client",
+    "sources",
     "python",
     "released",
     "transport",

@@ -15,6 +15,7 @@ mod notes;
 mod past;
 mod paths;
 mod ranking;
+mod stand_ins;
 mod tenants;
 mod words;
 
