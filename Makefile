@@ -21,13 +21,13 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check macos-check arm-check arm-packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
 	@echo
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1|\2/p' Makefile \
-		| while IFS='|' read -r command text; do printf '%-22s%s\n' "$$command" "$$text"; done
+		| while IFS='|' read -r command text; do printf '%-26s%s\n' "$$command" "$$text"; done
 
 deps: ## Installs what building needs (libhwloc-dev, libudev-dev, pkg-config, the pinned Rust)
 	@deploy/install-deps.sh
@@ -149,8 +149,8 @@ PYTHON := $(TARGET_DIR)/python
 lint-python: ## Checks the types and style of all Python (mypy and ruff from PyPI)
 	@deploy/python-env.sh python tests/lint-requirements.txt >/dev/null
 	find . -name target -prune -o -name node_modules -prune -o -name '*.py' -print >$(PYTHON)/files
-	@# Types that depend on libraries are checked by `make test-python`, `test-http` and `test-milvus`.
-	grep -Ev '^./(clients/python|benches/python|tests/http|tests/milvus)/' $(PYTHON)/files >$(PYTHON)/plain-files
+	@# Types that depend on libraries are checked by `make test-python`, `test-http`, `test-milvus` and `check-moving`.
+	grep -Ev '^./(clients/python|benches/python|benches/postgres|tests/http|tests/milvus|tests/moving)[/.]' $(PYTHON)/files >$(PYTHON)/plain-files
 	xargs $(PYTHON)/bin/mypy --strict --ignore-missing-imports <$(PYTHON)/plain-files
 	xargs $(PYTHON)/bin/ruff check <$(PYTHON)/files
 
@@ -185,6 +185,17 @@ packages: deps ## Builds the wheel, the .deb and the archive into dist/, with pr
 packages-check: packages ## Installs them in clean roots and from git (slow; root and debootstrap)
 	deploy/check-packages.sh $(CHECKS)
 
+# vicinal-kernels is C++ for tests, which would need Apple's SDK.
+macos-check: deps ## Type-checks all libraries and programs for macOS, on Linux (Rust from conda-forge, if missing)
+	tests/platforms/cargo.sh aarch64-apple-darwin check --workspace --exclude vicinal-kernels
+
+arm-check: program ## Runs the demo and tests for ARM under qemu, and moves a data directory: STEPS= TEST=
+	TEST='$(TEST)' tests/platforms/arm.sh $(STEPS)
+
+arm-packages-check: ## Runs the image's steps, makes and installs the packages in an emulated ARM Debian (root)
+	tests/platforms/arm.sh build
+	tests/platforms/arm-packages.sh
+
 deny: ## Checks licences, advisories and sources of dependencies (needs cargo-deny)
 	@command -v cargo-deny >/dev/null || { \
 		echo 'cargo-deny is missing: cargo install --locked cargo-deny' >&2; exit 1; }
@@ -210,10 +221,8 @@ deploy-check: build kubernetes-check ## Checks scripts, systemd unit and image w
 	deploy/check-image.sh $(VICINAL)
 	deploy/check-image.sh $(VICINAL) deploy/Dockerfile.gpu
 
-check-moving: build ## Runs docs/moving against Qdrant, Milvus (both from PyPI) and an installed pgvector
-	python3 -m venv $(TARGET_DIR)/moving
-	$(TARGET_DIR)/moving/bin/pip install --quiet --disable-pip-version-check -r tests/moving/requirements.txt
-	VICINAL=$(VICINAL) $(TARGET_DIR)/moving/bin/python tests/moving/check.py $(SYSTEMS)
+check-moving: program ## Tests imports and the sync against PostgreSQL, Chroma, Milvus Lite and a mock of Qdrant
+	tests/moving/check.sh $(TESTED)
 
 clean: ## Removes everything built
 	cargo clean

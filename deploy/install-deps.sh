@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Installs what building Vicinal needs beside Rust, on Debian 12, Ubuntu 22.04 and
 # later. Does nothing, quickly, when everything is there. Run by `make deps`.
+# On macOS it only looks for the compilers. The bash there is 3.2.
 #
-#   deploy/install-deps.sh [--faiss | --browser | --network]
+#   deploy/install-deps.sh [--faiss | --arm | --browser | --network]
 #
 # --faiss: also what the feature `faiss` needs, on Debian 12, Ubuntu 24.04 and later.
+# --arm: also a cross compiler and an emulator, for the checks of ARM.
 # --browser: only Chromium and curl, which the tests of the HTTP port use.
 # --network: only ip and nft, which the tests of partitions use.
 set -euo pipefail
@@ -16,9 +18,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 packages=(gcc g++ libc6-dev make pkg-config libhwloc-dev libudev-dev)
 # faiss: cmake 3.24 and BLAS.
 faiss_packages=(cmake libopenblas-dev)
+is_for_tests=
 case ${1:-} in
     '') ;;
     --faiss) packages+=("${faiss_packages[@]}") ;;
+    --arm) packages+=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap) ;;
     --browser | --network)
         packages=()
         [[ $1 == --browser ]] && wanted=(chromium curl) || wanted=(ip:iproute2 nft:nftables)
@@ -28,7 +32,7 @@ case ${1:-} in
         is_for_tests=yes
         ((${#packages[@]} > 0)) || exit 0
         ;;
-    *) printf 'deps: unknown option %s; there are --faiss, --browser and --network\n' "$1" >&2; exit 1 ;;
+    *) printf 'deps: unknown option %s; there are --faiss, --arm, --browser and --network\n' "$1" >&2; exit 1 ;;
 esac
 
 say() { printf 'deps: %s\n' "$*"; }
@@ -85,11 +89,13 @@ install_toolchain() {
 if command -v dpkg-query >/dev/null; then
     read -r -a missing <<<"$(missing_packages | tr '\n' ' ')"
     ((${#missing[@]} == 0)) || install_packages "${missing[@]}"
-elif [[ -v is_for_tests ]]; then
+elif [[ -n $is_for_tests || ${1:-} == --arm ]]; then
     fail "not a Debian or Ubuntu system: install ${packages[*]} by hand"
+elif [[ $(uname -s) == Darwin ]]; then
+    xcode-select --print-path >/dev/null || fail "the C compiler is missing: xcode-select --install"
 elif ! pkg-config --exists hwloc 2>/dev/null; then
     fail "not a Debian or Ubuntu system: install gcc, g++, make, pkg-config and the headers of hwloc 2 by hand"
 elif [[ ${1:-} == --faiss ]]; then
     say "not a Debian or Ubuntu system: faiss also needs cmake 3.24 and OpenBLAS"
 fi
-[[ -v is_for_tests ]] || install_toolchain
+[[ -n $is_for_tests ]] || install_toolchain
