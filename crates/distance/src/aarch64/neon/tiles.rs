@@ -147,7 +147,7 @@ unsafe fn sum<const QUERIES: usize, const PANELS: usize>(
             // SAFETY: the array has room for four floats.
             unsafe { vst1q_f32(keys.as_mut_ptr(), *sum) };
             for (out, key) in out.iter_mut().zip(keys) {
-                *out = crate::tiles::order(tile.sign, key);
+                *out = crate::kernels::tiles::order(tile.sign, key);
             }
         }
     }
