@@ -78,9 +78,9 @@ check_libraries() {
         provided+=("${brought[@]}")
     done
     while read -r library; do
-        # By its true path, or by name where packages still say /lib for /usr/lib.
+        # By its true path, or by that of ldd where packages still say /lib for /usr/lib.
         package=$({ dpkg-query --search "$(realpath "$library")" 2>/dev/null \
-            || dpkg-query --search "*/$(basename "$library")" 2>/dev/null || true; } | sed 's/:.*//;q')
+            || dpkg-query --search "$library" 2>/dev/null || true; } | sed 's/:.*//;q')
         [[ " ${provided[*]} " == *" ${package:-none} "* ]] \
             || fail "the binary needs $library of ${package:-no package}, which the final stage does not install"
         needed+=("$package")
