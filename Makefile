@@ -165,7 +165,7 @@ test-typescript: program ## Checks the TypeScript client, and runs its tarball i
 test-http: program ## Tests the HTTP port with curl, schemathesis, Connect and the clients of MCP
 	tests/http/check.sh $(TESTED)
 
-test-milvus: program ## Runs programs for Milvus: pymilvus 3.0 and 2.6, LangChain and LlamaIndex
+test-milvus: program ## Runs programs for Milvus: pymilvus, LangChain, LlamaIndex, the Node SDK and LangChain.js
 	tests/milvus/check.sh $(TESTED)
 
 test-console: program ## Checks the console's types and style, and uses its pages in Chromium

@@ -37,4 +37,3 @@ impl fmt::Display for Machine {
         write!(f, "{cpu}, {cores} cores, {isa}, last cache {last_cache_bytes} bytes")
     }
 }
-

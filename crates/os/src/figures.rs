@@ -23,4 +23,3 @@ pub struct Thread {
     /// Its CPU time.
     pub cpu: Duration,
 }
-

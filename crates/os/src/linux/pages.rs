@@ -53,4 +53,3 @@ pub fn pages_read_by_thread() -> u64 {
     };
     u64::try_from(usage.ru_inblock).unwrap_or(0) / BLOCKS_PER_PAGE
 }
-
