@@ -14,11 +14,13 @@ from mocks import Model
 from systems import PROGRAM, Postgres, Process, postgres, serving, started, vicinal
 
 ROWS, RATE, KILLS = (int(os.environ.get(*of)) for of in [("ROWS", "0"), ("RATE", "2000"), ("KILLS", "3")])
-# Four changes, of which none has a new text.
-CHANGES = f"""\\set id random(1, {ROWS - 1})
-UPDATE docs SET n = n + 1 WHERE id IN (:id, :id + 1);
+# A transaction of ten changes, of which none has a new text.
+CHANGES = f"""\\set id random(1, {ROWS - 8})
+BEGIN;
+UPDATE docs SET n = n + 1 WHERE id BETWEEN :id AND :id + 7;
 INSERT INTO docs SELECT nextval('more'), n, NULL, v FROM docs WHERE id = :id;
 DELETE FROM docs WHERE id = (SELECT currval('more') - 100) AND id > {ROWS};
+COMMIT;
 """
 MIGRATIONS = {
     "a changed type": "ALTER TABLE docs ALTER n TYPE bigint USING n + 1",
@@ -66,7 +68,7 @@ def copy(sql: Postgres, _server: Process, _model: Model) -> None:
 def lag(sql: Postgres, server: Process, model: Model) -> None:
     line = f"sync --from {sql.url} --table docs -c docs --embed mini --embed-from body"
     Path("changes.sql").write_text(CHANGES)
-    load = f"{sql.programs}/pgbench -n -M prepared -c 4 -T 9999 -R {RATE / 4} -f changes.sql {sql.url}"
+    load = f"{sql.programs}/pgbench -n -M prepared -c 8 -T 9999 -R {RATE / 10} -f changes.sql {sql.url}"
 
     def delay() -> float:
         """From a commit until a read shows it."""
@@ -77,7 +79,7 @@ def lag(sql: Postgres, server: Process, model: Model) -> None:
         return time.monotonic() - began
 
     def changes() -> int:
-        return 4 * int(sql("SELECT last_value FROM more")[0][0])
+        return 10 * int(sql("SELECT last_value FROM more")[0][0])
 
     vicinal(f"{line} --once")
     delays, returns, rates, texts = list[float](), [], [], len(model.texts)
