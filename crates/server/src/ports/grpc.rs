@@ -226,14 +226,14 @@ impl GrpcPort {
     /// Has a connection served in the version of HTTP that it begins with.
     async fn sort(
         &self,
-        stream: Stream,
+        mut stream: Stream,
         remote: Arc<Remote>,
         place: OwnedSemaphorePermit,
         mut stop: watch::Receiver<bool>,
     ) {
         let first = tokio::select! {
             biased;
-            first = speaks_http1(&stream, self.handshakes.timeout) => first,
+            first = speaks_http1(&mut stream, self.handshakes.timeout) => first,
             () = self.unwanted(Arc::clone(&remote)) => return,
             () = stopped(&mut stop) => return,
         };

@@ -5,7 +5,7 @@ use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::Sleep;
 use vicinal_transport::Stream;
 
@@ -24,20 +24,22 @@ struct Handshake {
     deadline: Pin<Box<Sleep>>,
 }
 
-/// Whether a client has chosen HTTP/1 in its TLS, or begins a request of Milvus' REST API without TLS.
+/// Whether a client has chosen HTTP/1 in its TLS, or has chosen nothing and begins a request of Milvus' REST API.
 /// Other requests get no HTTP/1, by which our clients know that they have the wrong port.
-pub(super) async fn speaks_http1(stream: &Stream, timeout: Duration) -> io::Result<bool> {
-    match stream {
-        Stream::Right(tls) => Ok(tls.get_ref().1.alpn_protocol() == Some(b"http/1.1")),
+pub(super) async fn speaks_http1(stream: &mut Stream, timeout: Duration) -> io::Result<bool> {
+    let mut peeked = [0; 16];
+    let start = match stream {
+        Stream::Right(tls) => match tls.get_ref().1.alpn_protocol().map(|name| name == b"http/1.1")
+        {
+            Some(is_chosen) => return Ok(is_chosen),
+            None => tokio::time::timeout(timeout, tls.fill_buf()).await??,
+        },
         Stream::Left(plain) => {
-            let mut start = [0; 16];
-            let len = tokio::time::timeout(timeout, plain.peek(&mut start)).await??;
-            Ok(String::from_utf8_lossy(&start[..len])
-                .split(' ')
-                .nth(1)
-                .is_some_and(RestDoor::serves))
+            let len = tokio::time::timeout(timeout, plain.peek(&mut peeked)).await??;
+            &peeked[..len]
         }
-    }
+    };
+    Ok(String::from_utf8_lossy(start).split(' ').nth(1).is_some_and(RestDoor::serves))
 }
 
 impl Connection {
