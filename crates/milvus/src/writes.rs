@@ -42,13 +42,7 @@ pub(crate) async fn insert(cx: &Context, request: InsertRequest) -> Outcome<Muta
     let keys = match keys {
         Some(keys) => {
             check_own_keys(&view)?;
-            let (mut batch, mut writer) =
-                (Batch { keys: keys.clone(), columns }, Writer::repeatable(cx, &view));
-            LongKeys::take(cx, &view, &mut batch).await?;
-            let home = view.partition_key().map(|field| &field.column);
-            moves::check(&writer, &batch, home.or(view.partition_column.as_ref())).await?;
-            let batch = if has_tenants(&view) { batch } else { batch.last_of_each_key() };
-            writer.upsert(batch, partition).await?;
+            insert_with_keys(cx, &view, Batch { keys: keys.clone(), columns }, partition).await?;
             keys
         }
         None if view.is_auto_id => {
@@ -90,6 +84,25 @@ pub(crate) async fn upsert(cx: &Context, request: UpsertRequest) -> Outcome<Muta
     let written = written(cx, long_keys.restore(keys));
     let count = written.insert_cnt;
     Ok(MutationResult { upsert_cnt: count, delete_cnt: count, ..written })
+}
+
+async fn insert_with_keys(
+    cx: &Context,
+    view: &View,
+    mut batch: Batch,
+    partition: i32,
+) -> Outcome<()> {
+    LongKeys::take(cx, view, &mut batch).await?;
+    let (mut writer, home) =
+        (Writer::repeatable(cx, view), view.partition_key().map(|field| &field.column));
+    if let Some(column) =
+        home.filter(|_| !has_tenants(view) && cx.native.has_versions(&view.collection))
+    {
+        return moves::insert(&mut writer, batch, column).await;
+    }
+    moves::check(&writer, &batch, home.or(view.partition_column.as_ref())).await?;
+    let batch = if has_tenants(view) { batch } else { batch.last_of_each_key() };
+    writer.upsert(batch, partition).await
 }
 
 /// Writes whole rows, and returns their keys. Automatic keys are new ones.

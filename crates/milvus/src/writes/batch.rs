@@ -10,6 +10,7 @@ use vicinal_types::limits;
 /// Bytes of one write. It leaves room within the limit of a message.
 const WRITE_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX / 4 * 3;
 
+#[derive(Clone)]
 pub(super) struct Batch {
     pub(super) keys: Keys,
     pub(super) columns: Vec<Column>,

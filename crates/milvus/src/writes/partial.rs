@@ -7,7 +7,7 @@
 use super::arrays::Operations;
 use super::batch::{Batch, Keys};
 use super::cells::Column;
-use super::writer::{Expecting, Writer};
+use super::writer::{Expecting, HIDDEN_ROUNDS, Writer};
 use super::{dynamic, fields};
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
@@ -16,9 +16,6 @@ use vicinal_api::v1;
 
 /// Rows that are read at once. With a JSON object of the largest size each, they fit a message.
 const READ_ROWS_MAX: usize = 512;
-
-/// A key that has no row to read, and cannot be added so many times, is hidden by a row rule.
-const HIDDEN_ROUNDS: u32 = 3;
 
 /// What one round is to write. Each write has the places of its rows in the request.
 #[derive(Default)]

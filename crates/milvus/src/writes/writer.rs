@@ -31,6 +31,9 @@ const CONFLICT_PAUSE_MAX_US: u64 = 64_000;
 /// The most automatic keys that are passed over at once, because rows have brought some of them.
 const SKIPPED_KEYS_MAX: usize = 1 << 24;
 
+/// A key that has no row to read, and cannot be added so many times, is hidden by a row rule.
+pub(super) const HIDDEN_ROUNDS: u32 = 3;
+
 /// Rows, and the version that each must still have. Without versions any will do.
 pub(super) struct Expecting {
     pub(super) batch: Batch,
@@ -63,7 +66,7 @@ impl<'a> Writer<'a> {
         let mut skipped = 0;
         loop {
             let keys = self.take_keys(skipped, count).await?;
-            if !self.view.takes_keys() || self.stored(&keys, &[]).await?.is_empty() {
+            if !self.view.takes_keys() || self.stored(&keys, &[], false).await?.is_empty() {
                 return Ok(keys);
             }
             skipped = SKIPPED_KEYS_MAX.min(16 * skipped + count);
@@ -71,7 +74,12 @@ impl<'a> Writer<'a> {
     }
 
     /// Some columns of the rows that have these keys, in parts. With a shard key, a key alone has no row.
-    pub(super) async fn stored(&self, keys: &Keys, columns: &[String]) -> Outcome<Vec<Batch>> {
+    pub(super) async fn stored(
+        &self,
+        keys: &Keys,
+        columns: &[String],
+        with_versions: bool,
+    ) -> Outcome<Vec<Expecting>> {
         let mut found = Vec::new();
         if self.view.collection.spec.schema.shard_key().is_some() {
             return Ok(found);
@@ -79,12 +87,20 @@ impl<'a> Writer<'a> {
         let batch = Batch { keys: keys.possible(), columns: Vec::new() };
         for v1::RowBatch { ids, .. } in batch.parts(limits::FETCH_ROWS_MAX) {
             let ((database, collection, _), columns) = (self.target(), columns.to_vec());
-            let request =
-                v1::GetRequest { database, collection, ids, columns, ..Default::default() };
-            let rows = self.send(request, Native::get).await?.rows.unwrap_or_default();
+            let request = v1::GetRequest {
+                database,
+                collection,
+                ids,
+                columns,
+                with_versions,
+                ..Default::default()
+            };
+            let v1::GetResponse { rows, versions, .. } = self.send(request, Native::get).await?;
+            let rows = rows.unwrap_or_default();
             if count(rows.ids.as_ref()) > 0 {
                 let columns = rows.columns.into_iter().filter_map(Column::of_answer).collect();
-                found.push(Batch { keys: Keys::of_message(rows.ids), columns });
+                let batch = Batch { keys: Keys::of_message(rows.ids), columns };
+                found.push(Expecting { batch, versions });
             }
         }
         Ok(found)
@@ -156,14 +172,23 @@ impl<'a> Writer<'a> {
 
     /// Adds the rows whose keys have none. Returns the places of the others.
     pub(super) async fn add(&mut self, batch: Batch) -> Outcome<Vec<usize>> {
+        // Unlike an insert, this tells its outcome in every mode of replication.
+        let has_versions = self.cx.native.has_versions(&self.view.collection);
+        let versions = vec![String::new(); if has_versions { batch.keys.len() } else { 0 }];
+        self.put(Expecting { batch, versions }).await
+    }
+
+    /// Writes whole rows. Returns the places of those that have not the expected version, or are hidden.
+    pub(super) async fn put(
+        &mut self,
+        Expecting { batch, versions }: Expecting,
+    ) -> Outcome<Vec<usize>> {
         let (mut taken, mut first) = (Vec::new(), 0);
         for rows in batch.parts(limits::WRITE_ROWS_MAX) {
             let (count, (database, collection, options)) =
                 (count(rows.ids.as_ref()), self.target());
-            // Unlike an insert, this tells its outcome in every mode of replication.
-            let has_versions = self.cx.native.has_versions(&self.view.collection);
             let (rows, versions) =
-                (Some(rows), vec![String::new(); if has_versions { count } else { 0 }]);
+                (Some(rows), versions.get(first..first + count).unwrap_or_default().to_vec());
             let request = v1::UpsertRequest {
                 database,
                 collection,
