@@ -2,10 +2,13 @@
 
 import json
 import socket
+import ssl
 import subprocess
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -109,6 +112,118 @@ def test_options_have_their_effect(server: Server) -> None:
     ]
     ok(server, "collections/truncate")
     assert ok(server, "entities/query", outputFields=["count(*)"]) == [{"count(*)": 0}]
+
+
+def test_functions_and_fields_come_and_go(server: Server) -> None:
+    def names() -> list[str]:
+        return [field["name"] for field in ok(server, "collections/describe")["fields"]]
+
+    text = {"max_length": 99, "enable_analyzer": True}
+    fields = [
+        {"fieldName": "id", "dataType": "Int64", "isPrimary": True},
+        {"fieldName": "v", "dataType": "FloatVector", "typeParams": {"dim": 2}},
+        {"fieldName": "text", "dataType": "VarChar", "elementTypeParams": text},
+        {"fieldName": "n", "dataType": "Int8", "nullable": True},
+    ]
+    ok(server, "collections/create", schema={"fields": fields}, indexParams=[{"fieldName": "v"}])
+    ok(server, "entities/insert", data=[{"id": 1, "v": [1, 1], "text": "heavy rain"}])
+    ends = {"inputFieldNames": ["text"], "outputFieldNames": ["words"]}
+    function = {"name": "f", "type": "BM25", **ends}
+    added = {
+        "function": function,
+        "outputField": {"fieldName": "words", "dataType": "SparseFloatVector"},
+        "indexParams": {"fieldName": "words", "metricType": "BM25"},
+    }
+    ok(server, "collections/add_function_field", **added)
+    [hit] = ok(server, "entities/search", annsField="words", data=["rain"], **STRONG)
+    assert hit["id"] == 1
+    changed = {**function, "description": "new"}
+    ok(server, "collections/alter_function", functionName="f", function=changed)
+    described = ok(server, "collections/describe")
+    assert described["functions"][0]["description"] == "new"
+    wrong: list[tuple[str, dict[str, object], str]] = [
+        ("add_function", {"function": {**function, "type": "TextEmbedding"}}, "function"),
+        ("add_function_field", {**added, "indexParams": {"fieldName": "v"}}, "of outputField"),
+        ("drop_function", {"functionName": "f"}, "field"),
+        ("fields/drop", {"fieldName": "n", "fieldId": 101}, "either"),
+        ("create", {"schema": {"fields": fields, "structArrayFields": [{}]}}, "struct fields"),
+    ]
+    for verb, body, words in wrong:
+        status, answer = post(server, f"collections/{verb}", {"collectionName": "c", **body})
+        assert status == 200 and words in answer["message"], answer
+    ok(server, "collections/drop_function_field", functionName="f")
+    assert names() == ["id", "v", "text", "n"]
+    ok(server, "collections/fields/drop", fieldName="text")
+    ok(server, "collections/fields/drop", fieldId=described["fields"][3]["id"])
+    assert names() == ["id", "v"]
+
+
+def test_only_a_named_database_is_altered(lone: Server) -> None:
+    assert post(lone, "databases/alter", {"properties": {"a": 1}})[1]["code"] == 1802
+    ok(lone, "databases/alter_properties", dbName="default", properties={"a": 1})
+    assert {"key": "a", "value": "1"} in ok(lone, "databases/describe")["properties"]
+    ok(lone, "databases/alter", dbName="default", propertyKeys=["a"])
+    assert {"key": "a", "value": "1"} not in ok(lone, "databases/describe")["properties"]
+
+
+def create_with_partition_key(server: Server) -> None:
+    fields = [
+        {"fieldName": "id", "dataType": "Int64", "isPrimary": True},
+        {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}},
+        {"fieldName": "team", "dataType": "Int64", "isPartitionKey": True},
+    ]
+    declared = {"schema": {"fields": fields}, "indexParams": [{"fieldName": "v"}]}
+    ok(server, "collections/create", **declared, params={"shardsNum": 2, **STRONG})
+
+
+def insert_for(server: Server, key: int, team: int) -> str:
+    """Returns the refusal, if there is one."""
+    body = {"collectionName": "c", "data": [{"id": key, "v": [1, 1], "team": team}]}
+    return str(post(server, "entities/insert", body)[1].get("message", ""))
+
+
+def test_one_partition_wins_a_key_that_several_insert_at_once(server: Server) -> None:
+    create_with_partition_key(server)
+    teams = [1, 2, 3] * 2
+    with ThreadPoolExecutor(len(teams)) as pool:
+        for key in range(8):
+            refusals = list(pool.map(partial(insert_for, server, key), teams))
+            [row] = ok(server, "entities/get", id=key)
+            for team, refusal in zip(teams, refusals, strict=True):
+                assert not refusal if team == row["team"] else "another partition" in refusal
+
+
+def test_an_insert_leaves_a_hidden_row_of_another_partition(nodes: list[Server]) -> None:
+    admin = nodes[0]
+    create_with_partition_key(admin)
+    grant = {"right": "RIGHT_WRITE", "scope": "default/c", "rows": "team = 1"}
+    admin.call("Access/GrantRight", {"role": "first", "grant": grant})
+    admin.call("Access/CreateUser", {"name": "ann", "password": "password", "roles": ["first"]})
+    ann = replace(admin, key="ann:password")
+    assert [insert_for(admin, 1, 2), insert_for(ann, 2, 1), insert_for(ann, 2, 1)] == [""] * 3
+    assert "your row rule hides" in insert_for(ann, 1, 1)
+    assert [row["team"] for row in ok(admin, "entities/query")] == [2, 1]
+    admin.call("Access/DropUser", {"name": "ann"})
+    admin.call("Access/DropRole", {"name": "first"})
+    ok(admin, "collections/drop")
+
+
+def test_long_names_and_keys_wait_for_their_feature_level() -> None:
+    with serving() as server:
+        server.call("Cluster/HoldLevel", {"level": 14})
+        create_with_partition_key(server)
+        assert not insert_for(server, 1, 1) and "another partition" in insert_for(server, 1, 2)
+        named = {"collectionName": "d", "dimension": 2, "idType": "VarChar"}
+        ok(server, "collections/create", **named, params={"max_length": 999})
+        long = {
+            "collections/create": {"collectionName": "n" * 200, "dimension": 2},
+            "entities/insert": {**named, "data": [{"id": "k" * 999, "vector": [1, 1]}]},
+        }
+        for path, body in long.items():
+            assert "need feature level 16" in post(server, path, body)[1]["message"]
+        server.call("Cluster/Upgrade", {})
+        for path, body in long.items():
+            assert post(server, path, body)[1]["code"] == 0
 
 
 def test_wrong_costly_and_foreign_requests_are_refused() -> None:
@@ -224,6 +339,15 @@ def test_the_grpc_port_answers_both_versions_of_http_under_tls(tmp_path: Path) -
                 == []
             )
             assert b"vicinal_" not in run(f"{curl}/metrics")
+        # Node's module https and Java's HttpURLConnection name no protocol.
+        curl = f"curl -sS --no-alpn --cacert certificate https://{server.grpc}"
+        assert json.loads(run(f"{curl}/v2/vectordb/collections/list -d {{}}"))["code"] == 0
+        context = ssl.create_default_context(cafile=tmp_path / "certificate")
+        host, port = server.grpc.split(":")
+        plain = socket.create_connection((host, int(port)), PATIENCE_S)
+        with context.wrap_socket(plain, server_hostname=host) as unnamed:
+            unnamed.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+            assert unnamed.recv(9)[3] == 4, "HTTP/2 begins with its settings"
         assert "needs TLS" in post(server, "collections/list", {})[1]["message"]
 
 

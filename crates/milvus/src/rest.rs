@@ -3,6 +3,7 @@
 mod asked;
 mod collections;
 mod entities;
+mod evolution;
 mod printing;
 mod routes;
 mod searches;

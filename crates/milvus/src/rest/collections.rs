@@ -112,9 +112,10 @@ pub(super) async fn describe_index(asked: &Asked) -> Outcome<String> {
     let request = DescribeIndexRequest { collection_name, index_name, ..Default::default() };
     let found = indexes::describe(&asked.cx, request).await?.index_descriptions;
     let described = found.iter().map(|index| {
-let noted = view.notes.indexes.iter().find(|noted| noted.name == index.index_name);
-let params = noted.map_or(&index.params, |noted| &noted.params);
-let [kind, metric] = ["index_type", "metric_type"].map(|key| pairs::get(params, key).unwrap_or_default());
+        let noted = view.notes.indexes.iter().find(|noted| noted.name == index.index_name);
+        let params = noted.map_or(&index.params, |noted| &noted.params);
+        let [kind, metric] =
+            ["index_type", "metric_type"].map(|key| pairs::get(params, key).unwrap_or_default());
         json!({
             "indexName": index.index_name, "fieldName": index.field_name,
             "indexType": kind, "metricType": metric, "indexParams": listed(&index.params),
@@ -162,7 +163,10 @@ pub(super) fn field(given: Object<'_>) -> Outcome<FieldSchema> {
             .choice("elementDataType", DataType::from_str_name)?
             .unwrap_or_default()
             .into(),
-        type_params: given.pairs("elementTypeParams")?,
+        // Some examples in Milvus' manual have the second name.
+        type_params: given.pairs(
+            given.value("elementTypeParams").map_or("typeParams", |_| "elementTypeParams"),
+        )?,
         is_primary_key: given.get("isPrimary")?,
         is_partition_key: given.get("isPartitionKey")?,
         is_clustering_key: given.get("isClusteringKey")?,
@@ -174,25 +178,26 @@ pub(super) fn field(given: Object<'_>) -> Outcome<FieldSchema> {
 
 /// The member `functions` of an object.
 pub(super) fn functions(within: Object<'_>) -> Outcome<Vec<FunctionSchema>> {
-    let function = |given: Object<'_>| {
-        Ok(FunctionSchema {
-            name: given.name("name")?,
-            description: given.get("description")?,
-            r#type: given
-                .choice("type", FunctionType::from_str_name)?
-                .ok_or_else(|| missing("type"))?
-                .into(),
-            input_field_names: given.get("inputFieldNames")?,
-            output_field_names: given.get("outputFieldNames")?,
-            params: given.pairs("params")?,
-            ..Default::default()
-        })
-    };
     within.objects("functions")?.into_iter().map(function).collect()
 }
 
+pub(super) fn function(given: Object<'_>) -> Outcome<FunctionSchema> {
+    Ok(FunctionSchema {
+        name: given.name("name")?,
+        description: given.get("description")?,
+        r#type: given
+            .choice("type", FunctionType::from_str_name)?
+            .ok_or_else(|| missing("type"))?
+            .into(),
+        input_field_names: given.get("inputFieldNames")?,
+        output_field_names: given.get("outputFieldNames")?,
+        params: given.pairs("params")?,
+        ..Default::default()
+    })
+}
+
 fn schema(given: Object<'_>) -> Outcome<CollectionSchema> {
-    if !given.one_or_more("structFields").is_empty() {
+    if ["structFields", "structArrayFields"].iter().any(|key| !given.one_or_more(key).is_empty()) {
         return Err(Failure::unimplemented("struct fields"));
     }
     let mut fields =
@@ -238,7 +243,7 @@ fn quick_schema(body: Object<'_>, params: Object<'_>) -> Outcome<CollectionSchem
     Ok(CollectionSchema { fields: vec![key, vector], enable_dynamic_field, ..Default::default() })
 }
 
-fn index_requests(asked: &Asked) -> Outcome<Vec<CreateIndexRequest>> {
+pub(super) fn index_requests(asked: &Asked) -> Outcome<Vec<CreateIndexRequest>> {
     let collection_name = asked.collection()?;
     let all = asked.body().objects("indexParams")?;
     // Each request has a copy of the name.

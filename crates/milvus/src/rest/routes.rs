@@ -2,6 +2,7 @@
 
 use super::asked::{Asked, missing, success};
 use super::collections::{self as declared, listed};
+use super::evolution::{add_function_field, drop_field, drop_function_field};
 use super::{entities, searches};
 use crate::declare::{
     aliases, collections, databases, evolution, indexes, loading, partitions, properties, segments,
@@ -101,6 +102,22 @@ static ROUTES: &[Route] = routes! { asked;
             field_name: asked.name("fieldName")?,
             properties: asked.body().pairs("fieldParams")?,
         });
+    "collections/fields/drop" "AlterCollectionSchema" drop_field(&asked).await?;
+    "collections/add_function_field" "AlterCollectionSchema" add_function_field(&asked).await?;
+    "collections/drop_function_field" "AlterCollectionSchema" drop_function_field(&asked).await?;
+    "collections/add_function" "AddCollectionFunction"
+        done!(in asked, evolution::add_function, AddCollectionFunctionRequest {
+            function_schema: Some(declared::function(asked.body().object("function")?)?),
+        });
+    "collections/alter_function" "AlterCollectionFunction"
+        done!(in asked, evolution::alter_function, AlterCollectionFunctionRequest {
+            function_name: asked.name("functionName")?,
+            function_schema: Some(declared::function(asked.body().object("function")?)?),
+        });
+    "collections/drop_function" "DropCollectionFunction"
+        done!(in asked, evolution::drop_function, DropCollectionFunctionRequest {
+            function_name: asked.name("functionName")?,
+        });
 
     "indexes/create" "CreateIndex" declared::create_indexes(&asked).await?;
     "indexes/describe" "DescribeIndex" declared::describe_index(&asked).await?;
@@ -160,10 +177,9 @@ static ROUTES: &[Route] = routes! { asked;
         let found = call!(asked, databases::describe, DescribeDatabaseRequest {});
         success(json!({ "dbName": found.db_name, "dbID": found.db_id, "properties": listed(&found.properties) }))
     };
-    "databases/alter" "AlterDatabase"
-        done!(asked, databases::alter, AlterDatabaseRequest { properties: asked.body().pairs("properties")? });
-    "databases/drop_properties" "AlterDatabase"
-        done!(asked, databases::alter, AlterDatabaseRequest { delete_keys: asked.get("propertyKeys")? });
+    "databases/alter" "AlterDatabase" alter_database(&asked).await?;
+    "databases/alter_properties" "AlterDatabase" alter_database(&asked).await?;
+    "databases/drop_properties" "AlterDatabase" alter_database(&asked).await?;
 };
 
 pub(super) fn find(path: &str) -> Result<&'static Route, String> {
@@ -190,6 +206,16 @@ fn has(answer: &BoolResponse) -> String {
 fn rows(stats: &[KeyValuePair]) -> String {
     let count = pairs::get(stats, "row_count").and_then(|text| text.parse::<u64>().ok());
     success(json!({ "rowCount": count }))
+}
+
+async fn alter_database(asked: &Asked) -> Outcome<String> {
+    let request = AlterDatabaseRequest {
+        db_name: asked.name("dbName")?,
+        properties: asked.body().pairs("properties")?,
+        delete_keys: asked.get("propertyKeys")?,
+    };
+    databases::alter(&asked.cx, request).await?;
+    Ok(success(json!({})))
 }
 
 async fn compaction(asked: &Asked) -> Outcome<String> {
