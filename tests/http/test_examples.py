@@ -69,6 +69,16 @@ def test_the_first_search_answers_as_the_page_says() -> None:
     assert {key: answer[key] for key in shown} == shown
 
 
+def test_the_first_searches_by_words_print_what_the_pages_show() -> None:
+    with serving() as server:
+        for name in ["configs", "tests"]:
+            (server.folder / name).symlink_to(TREE / name)
+        for page in [TREE / "README.md", DOCS / "start.md"]:
+            pair = r"```sh\n(?:vicinal serve.*\n)?([^`]*--text[^`]*)```\s+```text\n([^`]*)"
+            [(script, shown)] = re.findall(pair, page.read_text())
+            assert " ".join(shown.split()) in " ".join(run(script, server).split())
+
+
 def test_a_refused_request_fails_its_page() -> None:
     with serving() as server, pytest.raises(AssertionError, match="absent"):
         run("export NAME=$(curl localhost:7879/v1/collections/absent)", server)

@@ -225,6 +225,23 @@ export const flows = {
     await visit.audit("manual");
   },
 
+  async "pictures in rows and from any site with HTTPS each need their own choice"(visit, server) {
+    const { page } = visit;
+    const svg = '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>';
+    const images = [`data:image/svg+xml,${encodeURIComponent(svg)}`, "https://shop.test/1", `${site.origin}/2`];
+    await server.ask("products/upsert", { rows: images.map((Image, at) => ({ id: `A-${at}`, Image })) });
+    await page.route("https://shop.test/*", (route) => route.fulfill({ contentType: "image/svg+xml", body: svg }));
+    await visit.open("browser", { c });
+    for (const [at, choice] of ["the rows themselves", "any site with HTTPS"].entries()) {
+      if (at) visit.origins.push("https://shop.test");
+      await visit.click("Choose sites");
+      await page.getByLabel(choice).check();
+      await visit.click("Save");
+      await page.waitForFunction((src) => [...document.images].some((it) => it.src === src && it.naturalWidth), images[at]);
+      assert.equal(await page.locator("img.picture").count(), at + 1);
+    }
+  },
+
   async "under a row rule a file loads only the user's rows, and pictures get no cookie"(visit, server) {
     await server.lock();
     await server.call("Access.GrantRight", { role: "lumo", grant: { right: "RIGHT_WRITE", scope: "default/products_restored", rows: "Brand = 'Lumo'" } });
