@@ -56,7 +56,8 @@ class Run:
     def __init__(self, options: argparse.Namespace, files: Files, servers: list[Server]) -> None:
         self.options, self.files, self.servers = options, files, servers
         self.name, self.new = files.folder.name, servers[0]
-        self.cpu_us: dict[str, float] = {}
+        # The CPU µs and the recall of each search.
+        self.own: dict[str, tuple[float, float]] = {}
 
     def load(self) -> None:
         head(f"{self.name}: the load", "program", "s until indexed", "CPU s until merged")
@@ -80,7 +81,7 @@ class Run:
                     reports.append(server.search(case, ROUND_SECONDS, "queries", "sealed"))
             old = [[*figures(of)[::3], ratio(rounds[0], of)] for of in rounds[1:]]
             row(case.name, *figures(rounds[0]), *(cell for cells in old for cell in cells))
-            self.cpu_us[case.name] = middle(rounds[0], CPU)
+            self.own[case.name] = middle(rounds[0], CPU), middle(rounds[0], "recall")
 
     def filters(self, state: str, warm_seconds: float) -> None:
         """Each round has all filters, and a search without one."""
@@ -99,7 +100,7 @@ class Run:
             old = [f"{it.slow_search(case, ROUND_SECONDS)[CPU]:,.0f}" for it in olds]
             row(case.name, *figures(reports), ratio(reports, rounds[PLAIN]), *old)
             if state == "sealed":
-                self.cpu_us.setdefault(case.name, middle(reports, CPU))
+                self.own.setdefault(case.name, (middle(reports, CPU), middle(reports, "recall")))
 
     def writes(self) -> None:
         """Rounds at rest, and then as long as rows are left to be written."""
@@ -126,7 +127,7 @@ class Run:
     def peers(self, names: list[str]) -> None:
         from plot import plot
 
-        found = {"Vicinal": {name: (cpu_us, 1.0) for name, cpu_us in self.cpu_us.items()}}
+        found = {"Vicinal": self.own}
         for name in names:
             if name == "redis" and self.files.metric != "cosine":
                 say(f"{self.name} is not for Redis, which has only cosine")
@@ -138,8 +139,8 @@ class Run:
             subprocess.run([*line, self.files.folder], stdout=sys.stderr, check=True)
             found[PEERS[name]] = json.loads((self.files.folder / f"{name}.json").read_text())
         head(f"{self.name}: CPU µs at recall 0.95, and ÷ Vicinal", "search", *found)
-        for case, own in self.cpu_us.items():
-            cells = [f"{own:,.0f}"]
+        for case, (own, own_recall) in self.own.items():
+            cells = [f"{own:,.0f}" + (f" (recall {own_recall:.3f})" if own_recall < 0.95 else "")]
             for cpu_us, recall in (of[case] for of in list(found.values())[1:]):
                 short = f", recall {recall:.2f}" if recall < 0.95 else ""
                 cells.append(f"{cpu_us:,.0f} ({cpu_us / own:.1f}{short})")
