@@ -54,3 +54,41 @@ async fn requests_go_round_the_nodes_as_behind_a_balancer() {
         assert_eq!(web.with("cookie", cookie).ok("new0/count", json!({})).await["count"], 2);
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lenient_forms_keep_a_row_rule_on_every_node() {
+    let cluster =
+        TestCluster::start_with(2, |config| (config.mcp.enabled, config.mcp.writes) = (true, true))
+            .await;
+    let web = cluster.node(0).web();
+    let columns = json!([{ "name": "team", "type": "int64" }, { "name": "t", "type": "string", "default": "" }]);
+    let texts = json!([{ "name": "text", "columns": ["t"] }]);
+    web.declare("c", json!({ "columns": columns, "texts": texts, "shards": 2, "replicas": 1 }))
+        .await;
+    web.ok("c/insert", json!({ "rows": [{ "id": 9, "team": 2 }] })).await;
+    let new_key = "POST /vicinal.v1.Access/CreateKey";
+    let key = web.send(new_key, r#"{"name": "root", "roles": ["admin"]}"#).await.ok();
+    let admin = web.key(key["secret"].as_str().unwrap());
+    let grant = json!({ "right": "RIGHT_WRITE", "scope": "default/c", "rows": "team = 1" });
+    let grant = json!({ "role": "first", "grant": grant }).to_string();
+    admin.send("POST /vicinal.v1.Access/GrantRight", grant).await.ok();
+    let key = admin.send(new_key, r#"{"name": "ann", "roles": ["first"]}"#).await.ok();
+    for at in 0..2 {
+        let ann = cluster.node(at).web().key(key["secret"].as_str().unwrap());
+        let lines =
+            ann.with("content-type", "application/x-ndjson").with("content-encoding", "zstd");
+        let packed = |team: u8| {
+            zstd::encode_all(json!({ "id": at, "team": team }).to_string().as_bytes(), 1).unwrap()
+        };
+        let insert = "POST /v1/collections/c/insert";
+        lines.send(insert, packed(2)).await.fails(403, "rule");
+        assert_eq!(lines.send(insert, packed(1)).await.ok()["inserted"], 1);
+        let new = |team: u8| json!({ "collection": "c", "rows": [{ "team": team }] });
+        assert!(ann.tool("upsert", new(2)).await.unwrap_err().contains("rule"));
+        let made = ann.tool("upsert", new(1)).await.unwrap();
+        let texts = json!([at.to_string(), made["new_ids"][0], "9"]);
+        let by_texts = json!({ "filter": "id in {p}", "parameters": { "p": texts } });
+        assert_eq!(ann.ok("c/delete", by_texts).await["deleted"], 2);
+    }
+    assert_eq!(ids(&admin.ok("c/scroll", json!({})).await["rows"]), ["9"]);
+}
