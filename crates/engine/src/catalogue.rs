@@ -371,3 +371,6 @@ pub(crate) const DEFAULT_DATABASE: &str = "default";
 pub(crate) fn database_name(name: &str) -> &str {
     if name.is_empty() { DEFAULT_DATABASE } else { name }
 }
+
+#[cfg(test)]
+mod tests;

@@ -172,3 +172,6 @@ pub(crate) fn named(nodes: &[NodeId]) -> String {
 pub(crate) fn title(group: GroupId) -> String {
     if group == GroupId::CATALOGUE { "the catalogue".to_owned() } else { format!("shard {group}") }
 }
+
+#[cfg(test)]
+mod tests;

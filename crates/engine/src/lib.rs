@@ -52,6 +52,8 @@ mod options;
 mod paging;
 mod peers;
 mod reads;
+#[cfg(test)]
+mod released_texts;
 mod request;
 mod resources;
 mod search;

@@ -279,3 +279,6 @@ impl Peers {
         self.known.store(Arc::new(known.collect()));
     }
 }
+
+#[cfg(test)]
+mod tests;

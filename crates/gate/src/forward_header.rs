@@ -74,3 +74,6 @@ impl ForwardHeader {
         metadata.insert(NAME, text.try_into().expect("base64 fits into a header"));
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -19,6 +19,8 @@ mod devices;
 mod disk_room;
 pub mod document;
 mod findings;
+#[cfg(test)]
+mod released_texts;
 mod shard;
 mod transfers;
 pub mod validate;

@@ -144,3 +144,6 @@ fn lost_entries(earlier: &Report, later: &Report) -> Option<String> {
         ))
     })
 }
+
+#[cfg(test)]
+mod tests;

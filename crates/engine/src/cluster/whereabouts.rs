@@ -22,7 +22,7 @@ const PERIOD: Duration = Duration::from_secs(2);
 const ASKED_MAX: usize = 8;
 
 /// The peer addresses of a node and of those that it reaches.
-type Whereabouts = BTreeMap<NodeId, String>;
+pub(super) type Whereabouts = BTreeMap<NodeId, String>;
 
 pub(super) struct Seeker {
     next_round: Instant,

@@ -283,3 +283,6 @@ pub(super) fn unfit() -> Error {
         "another node reads this search differently; try again when all run the same release",
     )
 }
+
+#[cfg(test)]
+mod tests;

@@ -69,3 +69,6 @@ impl Shard {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

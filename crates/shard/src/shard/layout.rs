@@ -79,3 +79,6 @@ impl Shard {
         Ok(WriteOutcome::default())
     }
 }
+
+#[cfg(test)]
+mod tests;

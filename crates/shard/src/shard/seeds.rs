@@ -116,3 +116,6 @@ impl Shard {
         Ok(Some(Seed { position: pinned.position, data, pin: Some(pinned) }))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -141,3 +141,6 @@ impl Declared {
         Self { id, family, spec, schema_version, next_column, notes, aliases }
     }
 }
+
+#[cfg(test)]
+mod tests;

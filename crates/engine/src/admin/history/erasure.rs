@@ -26,7 +26,7 @@ const NAMINGS_MAX: usize = 1_200;
 /// A replica, and the index up to which its deleted rows go.
 type ErasedShard = (Arc<Shard>, u64);
 
-type Segments = BTreeSet<(GroupId, SegmentId)>;
+pub(super) type Segments = BTreeSet<(GroupId, SegmentId)>;
 
 /// What is to be erased.
 #[derive(Clone, Debug, Default)]

@@ -12,7 +12,7 @@ use vicinal_types::{Cancel, GroupId, NodeId, Result, ShardId};
 /// The writes that a history lists.
 const WRITES_MAX: usize = 100;
 
-type Described = (PastFigures, Vec<WriteNote>);
+pub(super) type Described = (PastFigures, Vec<WriteNote>);
 
 /// The past of a collection.
 #[derive(Clone, Debug, Default)]

@@ -141,3 +141,6 @@ impl Files {
         number.ok_or_else(|| Error::not_found(format!("shard {group} no longer has file {name:?}")))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -218,3 +218,6 @@ impl Fetch {
         Ok(built)
     }
 }
+
+#[cfg(test)]
+mod tests;

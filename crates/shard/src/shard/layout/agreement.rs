@@ -14,7 +14,7 @@ use vicinal_types::{ReplicaId, SegmentId};
 /// The pause between two comparisons. Replicas whose segments are known to be equal are not asked.
 const PAUSE: Duration = Duration::from_secs(1);
 
-type Digests = BTreeMap<SegmentId, u64>;
+pub(super) type Digests = BTreeMap<SegmentId, u64>;
 
 /// The digests that the other replicas have told.
 #[derive(Debug, Default)]
