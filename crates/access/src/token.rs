@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use vicinal_types::{Result, limits};
+use vicinal_types::{PlainJson, Result, limits, parse_json};
 
 /// Seconds by which the issuer's clock may differ from ours.
 const LEEWAY_S: f64 = 30.0;
@@ -94,7 +94,7 @@ impl TokenVerifier {
     }
 
     fn payload(&self, text: &str) -> Result<Json, Refusal> {
-        if let Some(reason) = unsupported(text) {
+        if let Some(reason) = unsupported(&plain_header(text).ok_or(Refusal::Malformed)?) {
             return Err(Refusal::Token(reason));
         }
         let header = jsonwebtoken::decode_header(text).map_err(|_| Refusal::Malformed)?;
@@ -109,8 +109,8 @@ impl TokenVerifier {
             validation.set_audience(&[&self.rules.audience]);
             // Times are compared at every request, by our own clock.
             validation.validate_exp = false;
-            match jsonwebtoken::decode(text, &key.material, &validation) {
-                Ok(data) => return Ok(data.claims),
+            match jsonwebtoken::decode::<PlainJson>(text, &key.material, &validation) {
+                Ok(data) => return Ok(data.claims.0),
                 Err(error) if *error.kind() == ErrorKind::InvalidSignature => {}
                 Err(error) => return Err(refusal(error.kind())),
             }
@@ -153,11 +153,16 @@ fn field<'a>(json: &'a Json, path: &str) -> Option<&'a Json> {
     json.get(path).or_else(|| path.rmatch_indices('.').find_map(below))
 }
 
+/// A token's header, if the library may see it. The library reads it before any signature is checked,
+/// and not as [`PlainJson`]. Printing the header resolves the escapes in its keys.
+fn plain_header(token: &str) -> Option<Json> {
+    let header = parse_json(URL_SAFE_NO_PAD.decode(token.split('.').next()?).ok()?).ok()?;
+    (!header.to_string().contains("$serde_json::private::")).then_some(header)
+}
+
 /// The reason for refusing a token of another registered algorithm. The library cannot even read
 /// the headers of some.
-fn unsupported(token: &str) -> Option<&'static str> {
-    let header = URL_SAFE_NO_PAD.decode(token.split('.').next()?).ok()?;
-    let header: Json = serde_json::from_slice(&header).ok()?;
+fn unsupported(header: &Json) -> Option<&'static str> {
     macro_rules! reason {
         ($($name:literal)*) => {
             match header["alg"].as_str()? {

@@ -6,9 +6,8 @@ use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
-use serde_json::Value;
 use vicinal_api::v1::{self, value::Kind};
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, PlainJson, Result};
 
 use crate::names::{AnyCase, shown};
 use crate::stage::condition;
@@ -31,7 +30,7 @@ pub struct FacetOptions {
     /// Ascending numbers or timestamps. The ranges before, between and behind them are counted.
     #[serde(default)]
     #[schemars(with = "Vec<crate::schemas::AnyValue>")]
-    bounds: Vec<Value>,
+    bounds: Vec<PlainJson>,
     /// The most values. Default: 10.
     #[serde(default)]
     limit: u32,
@@ -77,7 +76,7 @@ impl Facet {
             Self::Column(column) => &FacetOptions { column: column.clone(), ..Default::default() },
             Self::Options(options) => options,
         };
-        let bound = |bound: &Value| {
+        let bound = |PlainJson(bound): &PlainJson| {
             let text = || {
                 bound.as_str().map(|text| {
                     text.parse().map_or_else(|_| Kind::StringValue(text.to_owned()), Kind::IntValue)

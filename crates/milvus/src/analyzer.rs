@@ -53,7 +53,7 @@ struct Mesh {
 impl Sieve {
     /// That of parameters that [`text_index`] has accepted.
     pub(crate) fn new(analyzer_params: &str) -> Self {
-        let params: Value = serde_json::from_str(analyzer_params).unwrap_or_default();
+        let params = vicinal_types::parse_json(analyzer_params).unwrap_or_default();
         let stop = |words: &Value| json!({ "type": "stop", "stop_words": words });
         let (mut sieve, own) = (Self::default(), stop(&params["stop_words"]));
         let is_custom = params.get("tokenizer").or(params.get("filter")).is_some();
@@ -135,7 +135,7 @@ impl Sieve {
 pub(crate) fn text_index(name: &str, analyzer_params: &str) -> Outcome<v1::TextIndex> {
     let params = match analyzer_params.trim() {
         "" => Value::Null,
-        text => serde_json::from_str(text).map_err(|error| wrong(error.to_string()))?,
+        text => vicinal_types::parse_json(text).map_err(|error| wrong(error.to_string()))?,
     };
     if !params.is_object() && !params.is_null() {
         return Err(wrong("its parameters must be a JSON object".to_owned()));

@@ -176,7 +176,7 @@ pub(crate) fn retry_delay(body: &[u8]) -> Option<Duration> {
 
 /// Gemini puts its error into a list.
 fn error_json(body: &[u8]) -> Value {
-    let mut json: Value = serde_json::from_slice(body).unwrap_or_default();
+    let mut json = vicinal_types::parse_json(body).unwrap_or_default();
     json.get_mut(0).map(Value::take).unwrap_or(json)
 }
 

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use vicinal_files::{Declared, Field, Header, VectorForm};
-use vicinal_types::{ElementType, Metric, ScalarType};
+use vicinal_types::{ElementType, Metric, PlainJson, ScalarType};
 
 #[derive(Deserialize)]
 struct Page {
@@ -31,7 +31,7 @@ pub fn open_chroma(address: &Address, payload: Payload) -> Result<Database> {
     let [tenant, database, name] = names.map(|name| escaped(&name));
     let rest = Rest::new(address, 8000, "x-chroma-token")?;
     let all = format!("/api/v2/tenants/{tenant}/databases/{database}/collections");
-    let described: Value = wait(rest.call(&format!("{all}/{name}"), &Value::Null))?.0;
+    let PlainJson(described) = wait(rest.call(&format!("{all}/{name}"), &Value::Null))?.0;
     let id = escaped(described["id"].as_str().unwrap_or_default());
     let (get, count) = (format!("{all}/{id}/get"), format!("{all}/{id}/count"));
     let ids = Arc::new(wait(rest.call::<Page>(&get, &json!({ "include": [] })))?.0.ids);

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use vicinal_files::{Declared, Field, Header, VectorForm};
-use vicinal_types::{ElementType, Metric};
+use vicinal_types::{ElementType, Metric, PlainJson};
 
 #[derive(Clone)]
 struct Qdrant {
@@ -34,7 +34,7 @@ struct Count {
 #[derive(Deserialize)]
 struct Page {
     points: Vec<Point>,
-    next_page_offset: Option<Value>,
+    next_page_offset: Option<PlainJson>,
 }
 
 #[derive(Deserialize)]
@@ -53,7 +53,7 @@ pub fn open_qdrant(address: &Address, payload: Payload) -> Result<Database> {
     let [name] = address.names([""], "COLLECTION")?;
     let (rest, path) =
         (Rest::new(address, 6333, "api-key")?, format!("/collections/{}", escaped(&name)));
-    let described = wait(rest.call::<Answer<Value>>(&path, &Value::Null))?.0.result;
+    let PlainJson(described) = wait(rest.call::<Answer<PlainJson>>(&path, &Value::Null))?.0.result;
     let params = &described["config"]["params"];
     let dense = &params["vectors"];
     let dense = if dense["size"].is_u64() { &json!({ "": dense }) } else { dense };
@@ -127,7 +127,7 @@ impl Qdrant {
             pages
                 .send(points.into_iter().map(|point| self.record(point)).collect::<Result<_>>()?)
                 .await?;
-            let Some(offset) = next_page_offset else { return Ok(()) };
+            let Some(PlainJson(offset)) = next_page_offset else { return Ok(()) };
             body["offset"] = offset;
         }
     }

@@ -74,7 +74,7 @@ impl Rest {
                 |_| Error::new(format!("{origin} does not answer like {system:?}; {advice}"));
             return Ok((serde_json::from_slice(&bytes).map_err(wrong)?, bytes.len()));
         }
-        let json = serde_json::from_slice::<Value>(&bytes).unwrap_or_default();
+        let json = vicinal_types::parse_json(&bytes).unwrap_or_default();
         let text = String::from_utf8_lossy(&bytes);
         let told = json["status"]["error"].as_str().or(json["message"].as_str()).unwrap_or(&text);
         let told = self.address.without_key(told);

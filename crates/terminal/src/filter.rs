@@ -108,7 +108,7 @@ fn with_parameters(text: &str, parameters: &[String]) -> Result<Filter, Failure>
 
 /// A value as JSON, or else a string.
 pub fn value_of(text: &str) -> Result<FilterValue, &'static str> {
-    match serde_json::from_str(text) {
+    match vicinal_types::parse_json(text) {
         Ok(value) => value_of_json(value),
         Err(_) if ["True", "False"].contains(&text) || text.starts_with("['") => {
             match vicinal_files::parse_value(text, ScalarType::Json) {

@@ -211,7 +211,7 @@ pub fn value_json(value: &Value<'_>) -> serde_json::Value {
         Value::Float32(value) => (*value).into(),
         Value::Float(value) => (*value).into(),
         Value::Text(text) => (*text).into(),
-        Value::Json(text) => serde_json::from_str(text).unwrap_or_else(|_| (*text).into()),
+        Value::Json(text) => vicinal_types::parse_json(text).unwrap_or_else(|_| (*text).into()),
         Value::Vector(values) => values.clone().into(),
         Value::Array(items) => items.iter().map(value_json).collect(),
     }

@@ -1,6 +1,6 @@
 //! Validation of JSON documents for columns.
 
-use crate::limits;
+use crate::{limits, parse_json};
 
 /// Why a JSON column rejects a text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,7 +33,7 @@ pub fn check_json(text: &str) -> Result<(), JsonError> {
             return Err(JsonError::Depth);
         }
     }
-    match serde_json::from_str::<serde_json::Value>(text) {
+    match parse_json(text) {
         Ok(_) => Ok(()),
         Err(error) => Err(JsonError::Grammar(error.to_string())),
     }

@@ -151,6 +151,7 @@ mod ids_from;
 mod index;
 mod json;
 pub mod limits;
+mod plain_json;
 mod profile;
 mod query;
 mod quota;
@@ -183,6 +184,7 @@ pub use index::{
 };
 pub use index::{FlatCodes, IvfCodes, IvfParams, TruncatedParams};
 pub use json::{JsonError, check_json};
+pub use plain_json::{PlainJson, parse_json};
 pub use profile::{CodeErrors, Neighborhood, Spread, VectorProfile};
 pub use query::{Consistency, Effort, Hit, Nearer};
 pub use quota::{Quota, Quotas};

@@ -86,6 +86,21 @@ fn each_algorithm_accepts_its_signature_and_no_other() {
 }
 
 #[test]
+fn a_header_cannot_hide_its_depth_in_strings() {
+    let verifier = verifier(&json!([{ "kty": "oct", "k": text(SHARED) }])).unwrap();
+    let verify = |key: &str| {
+        let header = format!(r#"{{"alg":"HS256","more":{{"{key}":"[]"}}}}"#);
+        let signed = format!("{}.{}", text(header), text(payload().to_string()));
+        let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &SHARED), signed.as_bytes());
+        verifier.verify(&format!("{signed}.{}", text(tag)), NOW_US)
+    };
+    assert!(verify("plain").is_ok());
+    for key in ["$serde_json::private::RawValue", r"\u0024serde_json::private::RawValue"] {
+        assert!(verify(key).is_err(), "{key}");
+    }
+}
+
+#[test]
 fn issuer_audience_and_times_must_be_right() {
     let verifier = verifier(&json!([{ "kty": "oct", "k": text(SHARED) }])).unwrap();
     for (name, value, expected) in [

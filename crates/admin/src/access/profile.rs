@@ -60,7 +60,7 @@ impl ProfileArgs {
         for claim in given.iter().filter(|claim| !claim.is_empty()) {
             let wrong = |reason: &str| Failure::new(format!("--claim `{claim}`: {reason}"));
             let (name, text) = claim.split_once('=').ok_or_else(|| wrong("write NAME=VALUE"))?;
-            if serde_json::from_str(text).is_ok_and(|json| claim_of_json(&json).is_none()) {
+            if vicinal_types::parse_json(text).is_ok_and(|json| claim_of_json(&json).is_none()) {
                 return Err(wrong(
                     "filters have no such value; put it in double quotes for a string",
                 ));

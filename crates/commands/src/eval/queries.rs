@@ -5,6 +5,7 @@ use serde_json::Value;
 use std::collections::HashMap;
 use std::path::Path;
 use vicinal_terminal::failure::Failure;
+use vicinal_types::PlainJson;
 
 /// A query, with the rows that should be found.
 pub(super) struct Labelled {
@@ -19,9 +20,9 @@ pub(super) struct Labelled {
 struct Line {
     #[serde(alias = "query", alias = "question")]
     text: Option<String>,
-    vector: Option<Value>,
+    vector: Option<PlainJson>,
     #[serde(default)]
-    relevant: Value,
+    relevant: PlainJson,
 }
 
 /// With `needs_labels`, the queries without a relevant row are left out.
@@ -36,10 +37,10 @@ pub(super) fn read(path: &Path, needs_labels: bool) -> Result<Vec<Labelled>, Fai
         let Line { text, vector, relevant } = serde_json::from_str(json).map_err(|error| {
             wrong(&format!("it is no object with `text` and `relevant`: {error}"))
         })?;
-        let relevant = grades(relevant).ok_or_else(|| {
+        let relevant = grades(relevant.0).ok_or_else(|| {
             wrong(&"`relevant` is a list of ids, or an object with a grade for each")
         })?;
-        queries.push(Labelled { line, text, vector, relevant });
+        queries.push(Labelled { line, text, vector: vector.map(|json| json.0), relevant });
     }
     let count = queries.len();
     queries.retain(|query| !needs_labels || !query.relevant.is_empty());

@@ -3,11 +3,11 @@
 use crate::error::{FileError, Result};
 use crate::options::Format;
 use percent_encoding::percent_decode_str;
-use serde_json::Value;
 use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
+use vicinal_types::PlainJson;
 
 const DELTA_LOG: &str = "_delta_log";
 
@@ -101,7 +101,7 @@ fn delta_files(table: &Path) -> Result<HashSet<PathBuf>> {
         let commit = File::open(table.join(DELTA_LOG).join(format!("{version:020}.json")))?;
         let mut added = Vec::new();
         for action in serde_json::Deserializer::from_reader(BufReader::new(commit)).into_iter() {
-            let action: Value = action.map_err(FileError::damaged)?;
+            let PlainJson(action) = action.map_err(FileError::damaged)?;
             let mapping = &action["metaData"]["configuration"]["delta.columnMapping.mode"];
             if mapping.as_str().is_some_and(|mode| mode != "none") {
                 return Err(unread("its files have other names for the columns"));

@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use vicinal_api::v1;
+use vicinal_types::PlainJson;
 use vicinal_types::limits::{COLUMNS_MAX, TEXT_WEIGHT_MAX};
 
 #[derive(Deserialize, JsonSchema)]
@@ -38,10 +39,10 @@ pub(super) struct TextIndex {
     symbols: Option<String>,
     /// A language such as `english`, a list, or both as `{ english: [etc] }`. `[]` is none.
     #[schemars(with = "Option<StopWordsForms>")]
-    stop_words: Option<Value>,
+    stop_words: Option<PlainJson>,
     /// Each is a list of words that find each other, or `{ nyc: [new york] }` for one way.
     #[schemars(with = "Option<Vec<SynonymForms>>")]
-    synonyms: Option<Vec<Value>>,
+    synonyms: Option<Vec<PlainJson>>,
 }
 
 #[derive(JsonSchema)]
@@ -116,7 +117,7 @@ fn words(given: Value) -> Result<Vec<String>, &'static str> {
     }
 }
 
-fn stop_words(given: Value) -> Result<v1::StopWords, &'static str> {
+fn stop_words(PlainJson(given): PlainJson) -> Result<v1::StopWords, &'static str> {
     let (language, listed) = match given {
         Value::String(language) if language.eq_ignore_ascii_case("none") => Default::default(),
         Value::String(language) => (language, None),
@@ -133,9 +134,9 @@ fn stop_words(given: Value) -> Result<v1::StopWords, &'static str> {
     Ok(v1::StopWords { language, words: listed.map(words).transpose()?.unwrap_or_default() })
 }
 
-fn synonyms(given: Vec<Value>) -> Result<Vec<v1::Synonym>, &'static str> {
+fn synonyms(given: Vec<PlainJson>) -> Result<Vec<v1::Synonym>, &'static str> {
     let mut all = Vec::new();
-    for entry in given {
+    for PlainJson(entry) in given {
         if let Value::Object(ways) = entry {
             for (word, also) in ways {
                 all.push(v1::Synonym { words: vec![word], also: words(also)? });

@@ -30,7 +30,7 @@ pub(super) async fn note(record: &Record, body: impl Body<Error: Into<StdError>>
 
 /// All these messages have the name as their first field. A gRPC message never begins like JSON.
 fn name_in(body: &[u8]) -> Option<String> {
-    if let Ok(json) = serde_json::from_slice::<serde_json::Value>(body) {
+    if let Ok(json) = vicinal_types::parse_json(body) {
         return json["name"].as_str().or(json["role"].as_str()).map(str::to_owned);
     }
     // This message has no other field.

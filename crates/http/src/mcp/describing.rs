@@ -19,8 +19,7 @@ const VALUES_MAX: usize = 5;
 const VALUE_BYTES_MAX: usize = 80;
 
 pub(super) async fn describe(inside: &Inside, target: &Target) -> Result<Value, String> {
-    let parsed =
-        |text: bytes::Bytes| serde_json::from_slice::<Value>(&text).map_err(|of| of.to_string());
+    let parsed = |text: bytes::Bytes| vicinal_types::parse_json(&text).map_err(|of| of.to_string());
     let described = parsed(inside.ask("describe", target, Vec::new()).await?)?;
     let (spec, types) = (&described["spec"], &described["types"]);
     let name_of = |column: &Value| column["name"].as_str().unwrap_or_default().to_owned();

@@ -4,6 +4,7 @@ use crate::json::{Entries, KEYS_MAX, entries, items, read};
 use crate::rows::Types;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
+use vicinal_types::PlainJson;
 
 /// The most bytes of an answer.
 const BYTES_MAX: usize = 32 * 1_024;
@@ -156,7 +157,7 @@ impl Cutter {
     fn object(&mut self, keys: &Entries<'_>) -> Result<Map<String, Value>, String> {
         let entry = |(name, value): &(std::borrow::Cow<'_, str>, &RawValue)| {
             if value.get().len() <= self.value_bytes || name == "id" {
-                return Ok((name.to_string(), read(value)?));
+                return Ok((name.to_string(), read::<PlainJson>(value)?.0));
             }
             self.has_cut = true;
             let text = read::<String>(value).unwrap_or_else(|_| value.get().to_owned());

@@ -10,7 +10,9 @@ use vicinal_api::v1;
 
 /// Clients choose features by the start, which is the release of Milvus that they may expect.
 /// It must be a version for both semver and Python. Later releases of 2.6 differ in what `!=` finds.
-const VERSION: &str = concat!("2.6.18+vicinal.", env!("CARGO_PKG_VERSION"));
+fn milvus_version() -> String {
+    format!("2.6.18+vicinal.{}", env!("CARGO_PKG_VERSION"))
+}
 
 /// The parts of Milvus that tools look for.
 const ROLES: [&str; 6] = ["proxy", "rootcoord", "querycoord", "datacoord", "querynode", "datanode"];
@@ -32,7 +34,7 @@ pub(crate) async fn connect(cx: &Context, _: ConnectRequest) -> Outcome<ConnectR
 }
 
 pub(crate) async fn version(_: &Context, _: GetVersionRequest) -> Outcome<GetVersionResponse> {
-    Ok(GetVersionResponse { version: VERSION.to_owned(), ..Default::default() })
+    Ok(GetVersionResponse { version: milvus_version(), ..Default::default() })
 }
 
 /// The gate has let the request in, so this node serves. It is healthy if it reaches a majority.
@@ -67,7 +69,7 @@ pub(crate) async fn metrics(
     cx: &Context,
     request: GetMetricsRequest,
 ) -> Outcome<GetMetricsResponse> {
-    let asked: Value = serde_json::from_str(&request.request)
+    let asked = vicinal_types::parse_json(&request.request)
         .map_err(|error| Failure::invalid(format!("failed to decode the request: {error}")))?;
     if asked["metric_type"] != "system_info" {
         return Err(Failure::unimplemented(format!("the metric type {}", asked["metric_type"])));
@@ -109,9 +111,5 @@ pub(super) fn node_id(cx: &Context) -> i64 {
 
 fn server_info(cx: &Context) -> ServerInfo {
     let mode = if cx.native.is_alone() { "STANDALONE" } else { "DISTRIBUTED" };
-    ServerInfo {
-        build_tags: VERSION.to_owned(),
-        deploy_mode: mode.to_owned(),
-        ..Default::default()
-    }
+    ServerInfo { build_tags: milvus_version(), deploy_mode: mode.to_owned(), ..Default::default() }
 }

@@ -7,11 +7,10 @@ use crate::failure::{Code, Failure, Outcome};
 use crate::pairs::{self, pair};
 use crate::proto::common::KeyValuePair;
 use crate::proto::schema::{DataType, FieldSchema};
-use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use vicinal_api::v1::{self, ColumnIndex, IndexCodes, IndexKind, Metric};
-use vicinal_types::limits;
+use vicinal_types::{PlainJson, limits};
 
 pub(super) const AUTO: &str = "AUTOINDEX";
 
@@ -63,9 +62,10 @@ impl Params {
                 all.insert(key.clone(), value.clone());
                 continue;
             }
-            let nested: Option<Map<String, Value>> = serde_json::from_str(value)
+            let nested: Option<BTreeMap<String, PlainJson>> = serde_json::from_str(value)
                 .map_err(|error| wrong(format!("`params` is no JSON object: {error}")))?;
-            for (key, value) in nested.into_iter().flatten().filter(|(_, value)| !value.is_null()) {
+            let given = nested.into_iter().flatten().filter(|(_, value)| !value.0.is_null());
+            for (key, PlainJson(value)) in given {
                 all.insert(key, value.as_str().map_or_else(|| value.to_string(), str::to_owned));
             }
         }

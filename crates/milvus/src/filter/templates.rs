@@ -54,7 +54,7 @@ impl<'a> Templates<'a> {
             Some(Data::ArrayData(given)) => self.list(&given.data, Self::array),
             Some(Data::JsonData(given)) => self.list(&given.data, |own, item| {
                 own.spend(item.len())?;
-                let json = serde_json::from_slice(item);
+                let json = vicinal_types::parse_json(item);
                 own.json(
                     &json.map_err(|error| format!("an item of a template is no JSON: {error}"))?,
                 )

@@ -13,7 +13,6 @@ use crate::pairs;
 use crate::proto::common::KeyValuePair;
 use crate::proto::schema::{DataType, FieldData};
 use crate::view::View;
-use serde_json::Value as Json;
 use std::collections::HashMap;
 use vicinal_types::limits::K_MAX;
 
@@ -169,7 +168,7 @@ impl Groups {
 impl Path {
     /// The JSON of the value at the path.
     fn key(&self, document: &str) -> Outcome<Key> {
-        let document: Json = serde_json::from_str(document).map_err(Failure::invalid)?;
+        let document = vicinal_types::parse_json(document).map_err(Failure::invalid)?;
         let value = self.steps.iter().fold(&document, |value, step| match step {
             Step::Key(key) => &value[key],
             Step::Place(place) => &value[*place as usize],

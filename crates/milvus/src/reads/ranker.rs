@@ -200,7 +200,7 @@ impl Method {
         let Some(name) = pairs::get(params, "strategy") else { return Ok(Self::Rrf(RRF_K)) };
         let json = pairs::get(params, "params")
             .ok_or_else(|| Failure::invalid("params not found in rank_params"))?;
-        let json: Json = serde_json::from_str(json).map_err(|error| {
+        let json = vicinal_types::parse_json(json).map_err(|error| {
             Failure::invalid(format!("Parse rerank params failed, err: {error}"))
         })?;
         Self::new(name, |key| json.get(key).map(Json::to_string))

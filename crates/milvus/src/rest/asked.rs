@@ -45,9 +45,9 @@ impl Asked {
         let data = data.map(|(_, raw)| body.slice_ref(raw.get().as_bytes()));
         let weights = all.values().map(|raw| weight(raw.get().as_bytes(), TREE_BYTES));
         cx.native.call().build(weights.sum::<Outcome<usize>>()?)?;
-        let members = all
-            .into_iter()
-            .map(|(key, raw)| Ok((key, serde_json::from_str(raw.get()).map_err(wrong_format)?)));
+        let members = all.into_iter().map(|(key, raw)| {
+            Ok((key, vicinal_types::parse_json(raw.get()).map_err(wrong_format)?))
+        });
         let mut asked = Self { cx, allows_int64, members: members.collect::<Outcome<_>>()?, data };
         let database: String = asked.get("dbName")?;
         if !database.is_empty() {

@@ -6,11 +6,13 @@ use super::{Array, ArrayTable, Block, Item, STACK, Shape, row_count};
 use crate::error::{FileError, Result, shown};
 use crate::options::{ReadOptions, Side};
 use crate::values::packed::NumberType;
-use serde_json::{Map, Value};
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
+use vicinal_types::PlainJson;
 
 const LENGTH_BYTES: usize = 8;
 
@@ -39,10 +41,11 @@ pub(in crate::formats) fn open(
     }
     let mut header = vec![0; len];
     file.read_exact_at(&mut header, LENGTH_BYTES as u64)?;
-    let header: Map<_, _> = serde_json::from_slice(&header).map_err(FileError::damaged)?;
+    let header: BTreeMap<String, PlainJson> =
+        serde_json::from_slice(&header).map_err(FileError::damaged)?;
     let (file, data) = (Arc::new(file.try_clone()?), (LENGTH_BYTES + len) as u64);
     let (file_bytes, mut arrays, mut notes) = (file.metadata()?.len(), Vec::new(), Vec::new());
-    for (name, entry) in header.iter().filter(|(name, _)| *name != "__metadata__") {
+    for (name, PlainJson(entry)) in header.iter().filter(|(name, _)| *name != "__metadata__") {
         let place = |at: usize| entry["data_offsets"][at].as_u64()?.checked_add(data);
         let bytes =
             place(0).zip(place(1)).filter(|(start, end)| start <= end && *end <= file_bytes);

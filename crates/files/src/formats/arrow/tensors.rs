@@ -19,7 +19,7 @@ impl Tensor {
     pub(super) fn of(field: &Field, options: &ReadOptions) -> Option<Self> {
         let text = field.extension_type_metadata();
         let text = text.filter(|_| field.extension_type_name() == Some("arrow.fixed_shape_tensor"));
-        let metadata: Value = serde_json::from_str(text?).ok()?;
+        let metadata = vicinal_types::parse_json(text?).ok()?;
         let numbers = |key: &str| -> Option<Vec<u64>> {
             metadata[key].as_array()?.iter().map(Value::as_u64).collect()
         };
