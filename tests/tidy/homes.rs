@@ -26,14 +26,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("models", &["reqwest"]),
     (
         "observe",
-        &[
-            "jemalloc_pprof",
-            "metrics-exporter-prometheus",
-            "pprof",
-            "pprof_util",
-            "tikv-jemalloc-ctl",
-            "tikv-jemallocator",
-        ],
+        &["metrics-exporter-prometheus", "pprof", "tikv-jemalloc-ctl", "tikv-jemallocator"],
     ),
     ("postings", &["bitpacking"]),
     ("python", &["prost-reflect", "pyo3"]),

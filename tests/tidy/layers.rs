@@ -181,7 +181,7 @@ const TEST_LAYERS: &[(&str, &[&str])] = &[
     ("engine", &["cluster-tests"]),
 ];
 
-/// The package in tests/, which may use everything.
+/// The package in tests/. The tests of every crate may use its library.
 const TESTS: &str = "vicinal-tests";
 
 /// Crates that speak protobuf; raft's own is not a dependency of ours.
@@ -275,6 +275,7 @@ pub(crate) fn wrong_arrows(metadata: &Value) -> Vec<Offence> {
         let mut targets = allowed(LAYERS, arrow.from);
         if arrow.is_for_tests {
             targets.extend(allowed(TEST_LAYERS, arrow.from));
+            targets.push(folder(TESTS));
         }
         if !targets.contains(&folder(arrow.to)) {
             let what = format!("`{}` must not use `{}`: see ARCHITECTURE.md", arrow.from, arrow.to);

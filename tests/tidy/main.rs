@@ -8,6 +8,7 @@ mod circles;
 mod documents;
 mod homes;
 mod layers;
+mod manifests;
 mod modules;
 mod offence;
 mod reference;
@@ -55,6 +56,17 @@ fn every_heavy_dependency_has_one_home() {
 #[test]
 fn every_crate_takes_the_lints_of_the_workspace() {
     check_files(|path| path.ends_with("/Cargo.toml"), layers::own_lints);
+}
+
+#[test]
+fn only_the_program_and_the_clients_bear_the_release() {
+    check_files(|path| path.ends_with("/Cargo.toml"), manifests::needless_release);
+    check_rust(manifests::own_version);
+}
+
+#[test]
+fn no_unit_test_is_in_a_crate_that_runs_none() {
+    assert_none(manifests::unrun_tests(&Vec::from_iter(Tree::read().files())));
 }
 
 #[test]

@@ -17,6 +17,9 @@ use pyo3::prelude::*;
 use pyo3::types::{PyByteArray, PyBytes, PyDict, PyList};
 use std::collections::HashMap;
 
+/// No server reads deeper messages, and a dictionary may contain itself.
+const MESSAGE_DEPTH_MAX: usize = 100;
+
 /// An answer on its way to Python.
 pub(crate) struct Answer(pub(crate) &'static Shape, pub(crate) DynamicMessage);
 
@@ -32,14 +35,28 @@ impl<'py> IntoPyObject<'py> for Answer {
 
 /// Builds a message. An error names the field that is wrong.
 pub(crate) fn request(shape: &Shape, given: &Bound<'_, PyAny>) -> PyResult<DynamicMessage> {
-    let (mut message, fields) = (DynamicMessage::new(shape.of.clone()), shape.fields(given.py()));
+    nested_message(shape, given, 0)
+}
+
+/// `depth` counts the messages around this one.
+fn nested_message(
+    shape: &Shape,
+    given: &Bound<'_, PyAny>,
+    depth: usize,
+) -> PyResult<DynamicMessage> {
+    if depth > MESSAGE_DEPTH_MAX {
+        let reason = format!("the request is nested deeper than {MESSAGE_DEPTH_MAX} levels");
+        return Err(error::invalid(given.py(), reason));
+    }
+    let mut message = DynamicMessage::new(shape.of.clone());
+    let fields = shape.fields(given.py());
     for (key, value) in given.cast::<PyDict>()?.iter().filter(|(_, value)| !value.is_none()) {
         // A key that is written in the source is the very same object.
         let field = match fields.iter().find(|field| key.is(&field.key)) {
             Some(field) => field,
             None => named_field(fields, &key)?,
         };
-        message.set_field(&field.of, field_value(field, &value)?);
+        message.set_field(&field.of, field_value(field, &value, depth)?);
     }
     Ok(message)
 }
@@ -52,19 +69,19 @@ fn named_field<'a>(fields: &'a [Field], key: &Bound<'_, PyAny>) -> PyResult<&'a 
     })
 }
 
-fn field_value(field: &Field, given: &Bound<'_, PyAny>) -> PyResult<Value> {
+fn field_value(field: &Field, given: &Bound<'_, PyAny>, depth: usize) -> PyResult<Value> {
     let py = given.py();
     if field.of.is_map() {
         let (key_field, value_field) = entry_fields(py, field);
         let mut map = HashMap::new();
         for (key, value) in given.cast::<PyDict>()? {
-            let key = field_value(key_field, &key)?.into_map_key();
-            let value = field_value(value_field, &value)?;
+            let key = field_value(key_field, &key, depth)?.into_map_key();
+            let value = field_value(value_field, &value, depth)?;
             map.insert(key.expect("the key has the type of the key field"), value);
         }
         return Ok(Value::Map(map));
     }
-    let named = |given: &Bound<'_, PyAny>| match single_value(field, given) {
+    let named = |given: &Bound<'_, PyAny>| match single_value(field, given, depth) {
         Err(error) if field.shape.is_none() => {
             let (name, shown) = (field.of.name(), format!("{given:?}"));
             Err(error::invalid(py, format!("`{name}` cannot be {shown:.60}: {}", error.value(py))))
@@ -78,7 +95,7 @@ fn field_value(field: &Field, given: &Bound<'_, PyAny>) -> PyResult<Value> {
     named(given)
 }
 
-fn single_value(field: &Field, given: &Bound<'_, PyAny>) -> PyResult<Value> {
+fn single_value(field: &Field, given: &Bound<'_, PyAny>, depth: usize) -> PyResult<Value> {
     Ok(match field.kind {
         Kind::Bool => Value::Bool(given.extract()?),
         Kind::Int32 | Kind::Sint32 | Kind::Sfixed32 => Value::I32(given.extract()?),
@@ -93,7 +110,7 @@ fn single_value(field: &Field, given: &Bound<'_, PyAny>) -> PyResult<Value> {
             Err(_) => PyBuffer::<u8>::get(given)?.to_vec(given.py())?.into(),
         }),
         Kind::Enum(_) => Value::EnumNumber(enum_number(field, given.extract()?)?),
-        Kind::Message(_) => Value::Message(request(shape_of(field), given)?),
+        Kind::Message(_) => Value::Message(nested_message(shape_of(field), given, depth + 1)?),
     })
 }
 

@@ -15,6 +15,7 @@ import pytest
 from wheels import compiled_only
 
 import vicinal
+from vicinal._api.handles import channel_of
 from vicinal._wheel import IS_PORTABLE
 
 
@@ -138,3 +139,11 @@ def test_calls_carry_the_given_trace_or_that_of_opentelemetry(
     lines = [json.loads(line) for file in files for line in file.read_text().splitlines()]
     traces = [int(line.get("trace_id") or "0", 16) for line in lines if "Collection" in str(line)]
     assert (traces[:2], set(traces[2:4]), traces[4:]) == ([1, 0], {4, 5}, [2, 3])
+
+
+@compiled_only("Python's own limit on recursion holds in the portable wheel")
+def test_a_request_that_contains_itself_is_refused(db: vicinal.Database) -> None:
+    stage: dict[str, object] = {}
+    stage["inputs"] = [stage]
+    with pytest.raises(vicinal.InvalidArgument, match="deeper than 100 levels"):
+        asyncio.run(channel_of(db).call("Search/Search", {"query": stage}))

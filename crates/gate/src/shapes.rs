@@ -9,15 +9,13 @@ use prost::encoding::{WireType, decode_key, decode_varint};
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorSet};
 use std::collections::HashMap;
+use vicinal_types::limits::MESSAGE_DEPTH_MAX;
 
 /// Bytes of a list, a text or a map that holds nothing, and of the smallest allocation.
 const HANDLE_BYTES: usize = 32;
 
 /// Bytes of a number, at most.
 const NUMBER_BYTES: usize = 8;
-
-/// prost refuses messages that are nested deeper.
-const DEPTH_MAX: usize = 100;
 
 /// The messages of a protocol.
 pub struct Shapes {
@@ -125,7 +123,7 @@ impl Shapes {
     /// request is no longer wanted, so [look](crate::look) before you trust the weight.
     pub(crate) fn weight(&self, shape: Shape, message: &[u8]) -> Weight<'_> {
         let mut weight = Weight::default();
-        let _is_whole = self.walk(shape, message, DEPTH_MAX, &mut weight);
+        let _is_whole = self.walk(shape, message, MESSAGE_DEPTH_MAX, &mut weight);
         weight
     }
 

@@ -268,7 +268,7 @@ fn no_method(status: StatusCode, name: &str) -> Fault {
 }
 
 fn server_info() -> Value {
-    json!({ "name": "vicinal", "version": env!("CARGO_PKG_VERSION") })
+    json!({ "name": "vicinal", "version": vicinal_types::release() })
 }
 
 /// Marks the responses that are in the form of JSON-RPC.

@@ -66,7 +66,7 @@ impl Endpoint {
         let mut client = Client::builder()
             .no_proxy()
             .redirect(redirect::Policy::none())
-            .user_agent(concat!("vicinal/", env!("CARGO_PKG_VERSION")));
+            .user_agent(format!("vicinal/{}", vicinal_types::release()));
         if !config.proxy.is_empty() {
             let proxy =
                 Proxy::all(&config.proxy).map_err(|_| wrong("proxy", "is no URL".to_owned()))?;

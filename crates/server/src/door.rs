@@ -11,8 +11,10 @@ use bytes::Bytes;
 use compression::Unpacked;
 use hyper::body::Incoming;
 use methods::Methods;
+use prost::Message as _;
+use prost_types::FileDescriptorSet;
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use tonic::Status;
 use tonic::server::NamedService;
 use tonic_health::server::{HealthReporter, health_reporter};
@@ -27,17 +29,15 @@ use vicinal_multiplex::{Asked, Begun, PART_BYTES_MAX};
 use vicinal_service::Service;
 use vicinal_transport::Remote;
 
-/// The names under which health is reported, besides the empty one.
-pub(crate) const SERVICES: [&str; 8] = [
-    vicinal_api::v1::access_server::SERVICE_NAME,
-    vicinal_api::v1::search_server::SERVICE_NAME,
-    vicinal_api::v1::rows_server::SERVICE_NAME,
-    vicinal_api::v1::collections_server::SERVICE_NAME,
-    vicinal_api::v1::admin_server::SERVICE_NAME,
-    vicinal_api::v1::snapshots_server::SERVICE_NAME,
-    vicinal_api::v1::trials_server::SERVICE_NAME,
-    vicinal_api::v1::cluster_server::SERVICE_NAME,
-];
+/// The names under which health is reported: the empty one, and each service of the API.
+pub(crate) static HEALTH_NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
+    let descriptors = FileDescriptorSet::decode(vicinal_api::DESCRIPTORS);
+    let files = descriptors.expect("the build has made them").file;
+    let services = files.iter().flat_map(|file| {
+        file.service.iter().map(|service| format!("{}.{}", file.package(), service.name()))
+    });
+    services.chain([String::new()]).collect()
+});
 
 /// A request that the gate has let in, without its compression.
 type Request = http::Request<Unpacked>;

@@ -93,7 +93,7 @@ impl Membership {
         let waiting = || {
             tracing::info!(
                 "vicinal {} waits at {grpc_addr} (gRPC) and {http_addr} (HTTP) until it is in a cluster; its peer port is {}",
-                env!("CARGO_PKG_VERSION"),
+                vicinal_types::release(),
                 self.address
             );
         };

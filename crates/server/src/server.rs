@@ -1,6 +1,6 @@
 //! Starting, running and stopping a server.
 
-use crate::door::{GrpcDoor, SERVICES};
+use crate::door::{GrpcDoor, HEALTH_NAMES};
 use crate::gpu;
 use crate::membership::{self, Membership};
 use crate::options::engine_options;
@@ -232,7 +232,7 @@ impl Running {
             .sum();
         tracing::info!(
             "vicinal {} serves {} (gRPC) and {} (HTTP) from {}: {} collections, {rows} rows, {segments} segments; kernels {}; started in {} ms",
-            env!("CARGO_PKG_VERSION"),
+            vicinal_types::release(),
             self.grpc_addr,
             self.http_addr,
             config.storage.directory.display(),
@@ -494,7 +494,7 @@ async fn door(
 }
 
 async fn set_health(health: &HealthReporter, status: ServingStatus) {
-    for service in SERVICES.into_iter().chain([""]) {
+    for service in HEALTH_NAMES.iter() {
         health.set_service_status(service, status).await;
     }
 }

@@ -171,7 +171,8 @@ pub fn check_document(name: &str, bytes: &[u8]) -> Result<()> {
         })
         .collect();
     if !missing.is_empty() {
-        let (missing, own) = (missing.join(", and "), env!("CARGO_PKG_VERSION"));
+        let missing = missing.join(", and ");
+        let own = vicinal_types::release();
         return Err(Error::invalid(format!(
             "{name} needs {missing}; this is version {own}, which leaves it as it is: start a later one"
         )));

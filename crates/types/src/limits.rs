@@ -35,6 +35,10 @@ pub const SHORT_STRING_BYTES_MAX: usize = 64 * 1024;
 /// Levels of nesting in a JSON value.
 pub const JSON_DEPTH_MAX: usize = 64;
 
+/// Levels of messages within a protobuf message. This is the limit of prost, which decodes by
+/// recursion. The deepest valid request has 88.
+pub const MESSAGE_DEPTH_MAX: usize = 100;
+
 /// Items of an array. This is enough for all tags of a document. It is also small enough that a
 /// page of full arrays is limited by its bytes, not by its item count.
 pub const ARRAY_ITEMS_MAX: usize = 4_096;

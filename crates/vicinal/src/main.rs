@@ -13,6 +13,7 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
 fn main() -> ExitCode {
+    vicinal_types::declare_release(env!("CARGO_PKG_VERSION"));
     match cli::Cli::from_arguments().run() {
         Ok(()) | Err(Failure::OutputClosed) => ExitCode::SUCCESS,
         Err(failure) => {

@@ -176,8 +176,11 @@ fn cuda_devices_conform_or_say_why_there_are_none() {
                 conforms(&Devices::new(vec![(device, CUDA_BUDGET_BYTES)]), CUDA_BUDGET_BYTES);
             }
         }
-        Err(NoDevices::NoDriver) => assert!(!std::fs::exists("/dev/nvidia0").expect("a look")),
-        Err(other) => println!("no device: {other}"),
+        Err(NoDevices::NoDriver) => {
+            assert!(!std::fs::exists("/dev/nvidia0").expect("a look"));
+            vicinal_tests::skip("it needs a GPU, and there is no CUDA driver");
+        }
+        Err(other) => vicinal_tests::skip(&format!("it needs a GPU: {other}")),
     }
 }
 

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use rayon::prelude::*;
 use std::fs::File;
-use std::io::{Read, Write as _};
+use std::io::Read;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use vicinal_index::{Index, Scratch, Search, TopK, Vectors, Work, scan};
@@ -31,11 +31,6 @@ pub(crate) struct Set {
 pub(crate) struct Queries {
     vectors: Vectors,
     bounds: Vec<f32>,
-}
-
-/// Prints a line, bypassing the test's output capture.
-pub(crate) fn say(what: &str) {
-    writeln!(std::io::stderr(), "{what}").expect("standard error takes a line");
 }
 
 /// The recall of queries at an effort. Ties with the last true neighbour count as found.
@@ -131,7 +126,7 @@ fn array(path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
         }
     };
     if found.is_none() {
-        say(&format!("skipped: recall on {}, which is not there", path.display()));
+        vicinal_tests::skip(&format!("{} is not there", path.display()));
     }
     found
 }

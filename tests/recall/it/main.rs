@@ -1,8 +1,7 @@
 //! Floors of recall@10 on real data.
 //!
 //! A slice of WordNet is part of the tree and is always searched. Larger sets are read from the
-//! folder that `VICINAL_DATASETS` names, or from `data/`. Missing sets are skipped with a note on
-//! standard error.
+//! folder that `VICINAL_DATASETS` names, or from `data/`. Without them, their tests are skipped.
 
 mod data;
 
@@ -102,6 +101,6 @@ fn folder() -> Option<PathBuf> {
     if folder.is_dir() {
         return Some(folder);
     }
-    data::say("skipped: recall on large sets; VICINAL_DATASETS names no folder with them");
+    vicinal_tests::skip("VICINAL_DATASETS names no folder with the large sets");
     None
 }

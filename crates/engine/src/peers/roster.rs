@@ -34,7 +34,7 @@ pub struct Applicant {
 impl Applicant {
     /// A node that runs this program.
     pub fn new(incarnation: Incarnation, contact: Contact) -> Self {
-        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let version = vicinal_types::release().to_owned();
         Self { incarnation, contact, level: FEATURE_LEVEL, version }
     }
 }

@@ -5,18 +5,18 @@
 
 use std::path::Path;
 use vicinal_storage::{Disk, read_file, replace_file};
-use vicinal_types::{Error, ErrorKind};
+use vicinal_types::{Error, ErrorKind, release};
 
 const FILE: &str = "VERSION";
-const OWN: &str = env!("CARGO_PKG_VERSION");
 
 /// Notes this release in a directory, unless it or a later one is noted there.
 pub(crate) fn note(disk: &dyn Disk, directory: &Path) {
-    if noted(disk, directory).is_some_and(|noted| numbers(&noted) >= numbers(OWN)) {
+    let own = release();
+    if noted(disk, directory).is_some_and(|noted| numbers(&noted) >= numbers(own)) {
         return;
     }
     // A server must start on a full disk, too. The next start tries again.
-    if let Err(error) = replace_file(disk, &directory.join(FILE), format!("{OWN}\n").as_bytes()) {
+    if let Err(error) = replace_file(disk, &directory.join(FILE), format!("{own}\n").as_bytes()) {
         let error = error.into_source();
         tracing::warn!("{FILE} in {} was not written: {error}", directory.display());
     }
@@ -24,7 +24,7 @@ pub(crate) fn note(disk: &dyn Disk, directory: &Path) {
 
 /// The release that has written to a directory, if it is later than this one.
 pub(crate) fn later(disk: &dyn Disk, directory: &Path) -> Option<String> {
-    noted(disk, directory).filter(|noted| numbers(noted) > numbers(OWN))
+    noted(disk, directory).filter(|noted| numbers(noted) > numbers(release()))
 }
 
 /// Names the later release, if there was one, in an error about a file that cannot be understood.
@@ -34,8 +34,9 @@ pub(crate) fn explain(error: Error, disk: &dyn Disk, directory: &Path) -> Error 
         Some(later) => Error::new(
             error.kind(),
             format!(
-                "version {later} has written to {}, and this is version {OWN}: {error}",
-                directory.display()
+                "version {later} has written to {}, and this is version {}: {error}",
+                directory.display(),
+                release()
             ),
         ),
         None => error,

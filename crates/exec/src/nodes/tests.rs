@@ -30,7 +30,7 @@ fn data_goes_to_the_node_that_has_the_least_for_each_core() {
 fn searches_are_local_or_remote_by_where_their_thread_is() {
     let cores = own_cores();
     if cores.len() < 2 {
-        return;
+        return vicinal_tests::skip("it needs two cores");
     }
     let nodes = nodes(&[&cores[..1], &cores[1..]]);
     for node in [0, 1] {

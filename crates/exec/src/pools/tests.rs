@@ -150,7 +150,7 @@ fn threads_and_cores() -> Vec<(String, String)> {
 fn the_system_says_that_each_pool_is_on_its_node() {
     let cores = own_cores();
     if cores.len() < 2 || cores[..2] != [0, 1] {
-        return;
+        return vicinal_tests::skip("it needs the cores 0 and 1");
     }
     let topology = Topology::from_synthetic("node:2 core:1 pu:1").expect("hwloc knows it");
     let options = PoolOptions { search_threads: 6, build_threads: 1, pin: true };

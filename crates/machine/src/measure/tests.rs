@@ -71,8 +71,7 @@ fn pages_that_are_asked_for_come_without_being_touched() {
     assert_eq!(map.iter().step_by(PAGE).map(|byte| u64::from(*byte)).sum::<u64>(), 14_000);
     page_out(&map).expect("advice");
     if resident_pages(&map).expect("a map") > 0 {
-        // The pages were not evicted, as on an in-memory file system.
-        return;
+        return vicinal_tests::skip("the file system of TMPDIR keeps its pages in memory");
     }
     // Parts of two pages, and more than the system takes at once.
     let asked = [(100 * PAGE + 4_000, 200, 2), (1_000 * PAGE, 300 * PAGE, 300)];

@@ -11,7 +11,7 @@ use vicinal_api::v1;
 /// Clients choose features by the start, which is the release of Milvus that they may expect.
 /// It must be a version for both semver and Python. Later releases of 2.6 differ in what `!=` finds.
 fn milvus_version() -> String {
-    format!("2.6.18+vicinal.{}", env!("CARGO_PKG_VERSION"))
+    format!("2.6.18+vicinal.{}", vicinal_types::release())
 }
 
 /// The parts of Milvus that tools look for.

@@ -11,8 +11,8 @@
 //! | `Line` | 1 function |
 //! | `Function` | 1 id, 2 name |
 //!
-//! The writer of `pprof_util` is not used. It looks addresses up by itself, in the program's debug
-//! information, and that stays in memory for good.
+//! The writer of the crate `pprof_util` is not used. It keeps the program's debug information in
+//! memory for good, and turns off prost's limit on nesting for the whole program.
 
 use super::{Profile, Profiler};
 use flate2::Compression;

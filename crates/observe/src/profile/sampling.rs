@@ -60,7 +60,7 @@ pub(super) async fn take(profiler: Profiler, duration: Duration) -> Result<Profi
 fn run(profiler: Profiler, duration: Duration, caller: &Caller) -> Result<Profile> {
     let _turn = TURN.lock();
     caller.stays_for(Duration::ZERO)?;
-    // Both libraries need a file. If `pprof` cannot make its first one, it never tries again.
+    // Both profilers need a file. If `pprof` cannot make its first one, it never tries again.
     tempfile::tempfile().map_err(|error| {
         Error::unavailable(format!(
             "a profile needs a temporary file, and {} takes none: {error}; set TMPDIR to a folder that the server may write",

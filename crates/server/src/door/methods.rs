@@ -99,8 +99,7 @@ impl Methods {
         let call = call.map_err(|error| status(&error))?;
         call.weigh(&self.shapes, *shape, &message).await.map_err(|error| status(&error))?;
         let work = half(method).expect(HELD)(Arc::clone(&self.service), call, message);
-        // gRPC prescribes this code for a message that cannot be decoded.
-        let work = work.map_err(|error| Status::internal(error.to_string()))?;
+        let work = work.map_err(|error| undecodable(&error))?;
         look().map_err(|stopped| status(&stopped.into()))?;
         work.await.map_err(|error| status(&error))
     }
@@ -163,4 +162,18 @@ impl ServerStreamingService<Bytes> for Errand {
             Ok(Response::new(Box::pin(work.await?.map(coded)) as Self::ResponseStream))
         })
     }
+}
+
+/// The answer to a message that cannot be decoded.
+fn undecodable(error: &prost::DecodeError) -> Status {
+    // prost tells the cause only in its text, behind the field of every level.
+    let text = error.to_string();
+    if text.ends_with("recursion limit reached") {
+        return status(&vicinal_types::Error::invalid(format!(
+            "the request is nested deeper than {} levels, the recursion limit of protobuf; put a chain of `and` or `or` into one node",
+            vicinal_types::limits::MESSAGE_DEPTH_MAX
+        )));
+    }
+    // gRPC prescribes this code.
+    Status::internal(text)
 }

@@ -1,6 +1,6 @@
 //! The gRPC port of a node that does not serve yet. It answers the entrance and health.
 
-use crate::door::SERVICES;
+use crate::door::HEALTH_NAMES;
 use crate::entrance::Entrance;
 use crate::ports::ACCEPT_PAUSE;
 use hyper::body::Incoming;
@@ -58,7 +58,7 @@ async fn converse(
     let Some(stream) = entrance.divert(stream, handshakes.timeout).await else { return Ok(()) };
     let (stream, _) = handshakes.accept(stream).await?;
     let (reporter, health) = health_reporter();
-    for service in SERVICES.into_iter().chain([""]) {
+    for service in HEALTH_NAMES.iter() {
         reporter.set_service_status(service, ServingStatus::NotServing).await;
     }
     let health = health.max_decoding_message_size(HEALTH_BYTES_MAX);

@@ -17,10 +17,9 @@ use vicinal_api::v1;
 async fn every_service_is_healthy_once_the_server_started() {
     let server = TestServer::start().await;
     let mut health = HealthClient::new(server.channel.clone());
-    let services =
-        ["", "vicinal.v1.Search", "vicinal.v1.Rows", "vicinal.v1.Collections", "vicinal.v1.Admin"];
-    for service in services {
-        let request = HealthCheckRequest { service: service.to_owned() };
+    let ours = "Access Admin Cluster Collections History Rows Search Snapshots Store Trials";
+    for service in ours.split(' ').map(|name| format!("vicinal.v1.{name}")).chain([String::new()]) {
+        let request = HealthCheckRequest { service: service.clone() };
         let answer = health.check(request).await.expect("a known service").into_inner();
         assert_eq!(answer.status(), ServingStatus::Serving, "{service:?}");
     }
@@ -111,7 +110,7 @@ async fn stats_say_what_the_node_is_and_uses() {
     let server = TestServer::with_docs().await;
     server.insert(0..10).await;
     let stats = server.admin().stats(v1::StatsRequest {}).await.expect("stats").into_inner();
-    assert_eq!(stats.version, env!("CARGO_PKG_VERSION"));
+    assert_eq!(stats.version, vicinal_types::release());
     assert_eq!(stats.isa, vicinal_distance::kernels().isa().name());
     assert!(stats.cpu_us > 0);
     assert!(stats.connections > 0, "one asks");

@@ -108,7 +108,7 @@ async fn a_held_level_refuses_shards_until_it_is_raised() {
     let level = |in_force, is_held| Some(v1::FeatureLevel { in_force, is_held });
     let hold = async |level| cluster().hold_level(v1::HoldLevelRequest { level }).await;
     let status = cluster().status(v1::StatusRequest {}).await.expect("a status").into_inner();
-    let version = env!("CARGO_PKG_VERSION").to_owned();
+    let version = vicinal_types::release().to_owned();
     let nodes =
         status.nodes.into_iter().map(|node| (node.node_id, node.version, node.program_level));
     assert_eq!(nodes.collect::<Vec<_>>(), [(status.node_id, version, FEATURE_LEVEL)]);

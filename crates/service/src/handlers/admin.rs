@@ -21,7 +21,7 @@ impl Service {
             |(name, bytes): (&str, u64)| v1::MemoryComponent { name: name.to_owned(), bytes };
         let components = stats.memory.into_iter().map(component).collect();
         let (collections, log) = convert::stats_out(stats.collections, stats.log);
-        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let version = vicinal_types::release().to_owned();
         // The figures of the whole node need the same right as /metrics.
         if !call.principal().has(Right::Read, Object::Everything) {
             return Ok(v1::StatsResponse { version, collections, ..Default::default() });

@@ -60,7 +60,7 @@ impl Service {
         let uptime = self.local.clock.now().saturating_duration_since(self.started);
         scrape.count("vicinal_uptime_seconds", &[], uptime.as_secs());
         scrape.count("vicinal_feature_level", &[], self.local.engine.level().in_force.into());
-        let (version, isa) = (env!("CARGO_PKG_VERSION"), process::isa());
+        let (version, isa) = (vicinal_types::release(), process::isa());
         scrape.count("vicinal_info", &[("version", &version), ("isa", &isa)], 1);
         Ok(scrape)
     }

@@ -67,7 +67,7 @@ impl Batch {
     }
 
     pub(super) fn into_request(self, service_name: &str) -> otlp::ExportTraceServiceRequest {
-        let version = env!("CARGO_PKG_VERSION");
+        let version = vicinal_types::release();
         let of_node = |(node, spans): (NodeId, _)| {
             let attributes = vec![
                 text("service.name", service_name),

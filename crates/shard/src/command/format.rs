@@ -223,7 +223,7 @@ pub enum CommandError {
     /// The command needs a feature that this program lacks.
     #[error(
         "the command needs feature level {found}, which Vicinal has since version {}.{}.{}; this is version {}, which has {FEATURE_LEVEL}: start a later one",
-        .since[0], .since[1], .since[2], env!("CARGO_PKG_VERSION")
+        .since[0], .since[1], .since[2], vicinal_types::release()
     )]
     Level {
         /// The feature level of the command.

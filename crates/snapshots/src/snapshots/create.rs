@@ -130,7 +130,7 @@ impl Snapshots {
             id: SnapshotId::new(created_us, u32::try_from(random >> 32).unwrap_or_default()),
             created_us,
             label,
-            server_version: env!("CARGO_PKG_VERSION").to_owned(),
+            server_version: vicinal_types::release().to_owned(),
             collections: kept,
             whole,
         };

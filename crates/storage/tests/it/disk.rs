@@ -144,7 +144,7 @@ fn a_read_of_scattered_pages_takes_those_pages_alone() {
     page_out(&map).unwrap();
     // A file system in memory (`TMPFS_MAGIC`) keeps its pages there.
     if rustix::fs::statfs(&path).unwrap().f_type == 0x0102_1994 {
-        return;
+        return vicinal_tests::skip("the file system of the build keeps its pages in memory");
     }
     assert_eq!(resident_pages(&map).unwrap(), 0);
     assert_eq!(part_on_disk(&map).unwrap(), 1.0);

@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn the_folder_names_the_version_that_is_built() {
-        let lock = include_str!("../../../../Cargo.lock");
+        // Were the file included, each new release would compile these tests again.
+        let lock = std::fs::read_to_string("../../Cargo.lock").expect("the file is in the tree");
         assert!(lock.contains(&format!("name = \"foyer-storage\"\nversion = \"{FOYER_VERSION}\"")));
     }
 }

@@ -140,7 +140,9 @@ fn an_error_has_nothing_of_the_answer_but_its_code() {
 /// Runs only under `tests/clouds.sh`, which starts the emulators and gives a URL and its variables.
 #[test]
 fn emulated_clouds_keep_the_contract() {
-    let Ok(words) = std::env::var("VICINAL_TEST_CLOUD") else { return };
+    let Ok(words) = std::env::var("VICINAL_TEST_CLOUD") else {
+        return vicinal_tests::skip("it needs the emulators that tests/clouds.sh starts");
+    };
     let mut words = words.split_whitespace();
     let options = ObjectsOptions::new(words.next().expect("a URL"));
     let pairs = words.filter_map(|word| word.split_once('='));
@@ -152,7 +154,9 @@ fn emulated_clouds_keep_the_contract() {
 /// Runs only under `make test-s3`, which starts the server.
 #[test]
 fn real_s3_keeps_the_contract() {
-    let Ok(endpoint) = std::env::var("VICINAL_TEST_S3") else { return };
+    let Ok(endpoint) = std::env::var("VICINAL_TEST_S3") else {
+        return vicinal_tests::skip("it needs the S3 server that `make test-s3` starts");
+    };
     let open = |url, secret| StoreObjects::open(&options(&endpoint, url, secret)).expect("a store");
     let (objects, never) = (open("s3://test/contract", "testtest"), Cancel::never());
     assert_eq!(objects.requests_max(), 128);

@@ -84,7 +84,7 @@ fn five_nodes_outlive_their_killed_leaders() {
 #[test]
 fn a_leader_whose_disk_hangs_is_replaced() {
     let Some(disks) = (0..3).map(|_| Mount::freezable()).collect::<Option<Vec<_>>>() else {
-        return disks::say_skipped("a leader whose disk hangs");
+        return vicinal_tests::skip("it needs the right to mount a file system");
     };
     let (rig, asked) = (Rig::start(3, 1, &disks), long_run("CLUSTER_HANGS"));
     let load = Load::start(&rig);
@@ -142,7 +142,7 @@ fn a_minority_that_is_cut_off_refuses_writes_and_heals() {
 #[test]
 fn a_full_disk_on_one_node_costs_the_others_nothing() {
     let Some(disks) = (0..3).map(|_| Mount::small()).collect::<Option<Vec<_>>>() else {
-        return disks::say_skipped("a full disk");
+        return vicinal_tests::skip("it needs the right to mount a file system");
     };
     let rig = Rig::start(3, 1, &disks);
     let (load, full) = (Load::start(&rig), rig.leader());

@@ -6,6 +6,7 @@ mod grown_protobuf;
 mod hunt;
 mod lateness;
 mod neighbour;
+mod nesting;
 mod patterns;
 mod strangers;
 

@@ -23,6 +23,7 @@ mod monitoring;
 mod nodes;
 mod profiles;
 mod reads;
+mod release_number;
 mod released;
 mod scenarios;
 mod screens;

@@ -180,8 +180,9 @@ fn a_directory_names_the_latest_release_that_wrote_to_it() {
     let (disk, engine) = engine_with_segment();
     engine.close();
     drop(engine);
-    let (path, own) = (Path::new("data/VERSION"), concat!(env!("CARGO_PKG_VERSION"), "\n"));
-    for (before, after) in [("0.1.0\n", own), ("no version", own), ("0.100.0\n", "0.100.0\n")] {
+    let path = Path::new("data/VERSION");
+    let own = &*format!("{}\n", vicinal_types::release());
+    for (before, after) in [("0.0.0\n", own), ("no version", own), ("0.100.0\n", "0.100.0\n")] {
         replace_file(&disk, path, before.as_bytes()).expect("a disk that works");
         open(&disk).expect("all files can be read").close();
         assert_eq!(read_file(&disk, path).expect("it is there"), after.as_bytes());

@@ -83,7 +83,7 @@ fn cores_of(name: &str) -> BTreeSet<String> {
 #[test]
 fn segments_lie_on_nodes_and_are_searched_there() {
     if !has_cores() {
-        return;
+        return vicinal_tests::skip("it needs the cores 0 and 1");
     }
     for kind in [IndexKind::Flat, IndexKind::Hnsw, IndexKind::IvfFlat] {
         let engine = engine("node:2 core:1 pu:1", kind);

@@ -15,8 +15,10 @@ use tonic_health::pb::health_client::HealthClient;
 use vicinal_api::v1;
 use vicinal_api::v1::cluster_client::ClusterClient;
 use vicinal_config::Config;
+use vicinal_milvus::Undecoded;
 use vicinal_server::{InitOptions, Running, Server, init_cluster, new_cluster_secret};
-use vicinal_types::{ErrorKind, SystemClock};
+use vicinal_transport::{Pass, Purpose, channel_over, connect as dial};
+use vicinal_types::{Clock, ErrorKind, SystemClock};
 
 /// Three nodes' settings, which differ only in addresses and directories.
 struct Trio {
@@ -98,6 +100,28 @@ async fn a_waiting_node_answers_only_health_and_the_right_secret() {
     let error = init_cluster(&trio.init(0, "key", 0)).await.expect_err("two are silent");
     assert!(error.message().contains(&trio.configs[1].server.address.to_string()), "{error}");
     assert!(!trio.configs[0].storage.directory.join("IDENTITY").exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deeply_nested_calls_between_nodes_are_refused_89() {
+    let trio = Trio::new();
+    let _waiting = trio.spawn_waiting(0).await;
+    let Config { server, cluster, .. } = &trio.configs[0];
+    let pass = Pass::read_secret(&cluster.secret_file).expect("a secret");
+    let tls = pass.tls(&(Arc::new(SystemClock) as Arc<dyn Clock>));
+    for address in [server.address.to_string(), cluster.address.clone()] {
+        for method in ["Init", "Join", "Belonging"] {
+            let stream = dial(&address, pass.name(), &tls, Purpose::Entrance).await;
+            let channel = channel_over(stream.expect("a connection"), Duration::from_secs(60));
+            let mut grpc = tonic::client::Grpc::new(channel);
+            grpc.ready().await.expect("a channel");
+            let path = format!("/vicinal.peer.v1.Cluster/{method}").parse().expect("a path");
+            // Each byte opens a group in the unknown field 15.
+            let answer = grpc.unary(Request::new(vec![0x7b; 3_000]), path, Undecoded).await;
+            let status = answer.expect_err("it is refused");
+            assert!(status.message().contains("recursion limit"), "{method}: {status}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

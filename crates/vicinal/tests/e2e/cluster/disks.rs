@@ -92,12 +92,6 @@ impl Drop for Filling {
     }
 }
 
-/// Writes past the test harness, which would hide the line of a test that passes.
-pub(super) fn say_skipped(test: &str) {
-    let said = writeln!(std::io::stderr(), "SKIPPED, for lack of the right to mount: {test}");
-    said.expect("standard error");
-}
-
 fn fsfreeze(flag: &str, path: &Path) -> bool {
     Command::new("fsfreeze").arg(flag).arg(path).status().is_ok_and(|status| status.success())
 }

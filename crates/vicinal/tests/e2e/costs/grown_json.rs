@@ -9,6 +9,9 @@ type Way = (String, Rc<dyn Fn(usize) -> String>);
 /// The smallest values of each kind. Any of them may stand for a struct.
 const ITEMS: [&str; 6] = ["0", "\"\"", "[]", "[0]", "{}", "{\"a\":0}"];
 
+/// More would take long to make, and this already stands for 20,000 levels.
+const DISGUISED_BYTES_MAX: usize = 400_000;
+
 /// The paths of calls share their handlers with gRPC. Only their first levels are grown again.
 const CALL_LEVELS_MAX: usize = 2;
 
@@ -114,8 +117,26 @@ fn own_ways(schema: &Value) -> Vec<Way> {
             " nested".into(),
             Rc::new(|bytes| "[".repeat(bytes / 2) + &"]".repeat(bytes / 2)),
         ));
+        let disguised = |bytes| made_once("disguised", bytes, || nested_in_strings(bytes));
+        ways.push((" nested in strings".into(), Rc::new(disguised)));
     }
     ways
+}
+
+/// JSON of so many bytes and 51 levels. `serde_json::Value` would parse the string within it, and that
+/// within the string, and reach thousands of levels.
+pub(super) fn nested_in_strings(bytes: usize) -> String {
+    let around = |inner: &str, levels| {
+        // With these escapes, the text does not double at each step.
+        let inner = inner.replace('\\', r"\u005c").replace('"', r"\u0022");
+        let member = format!(r#"{{"$serde_json::private::RawValue":"{inner}"}}"#);
+        "[".repeat(levels) + &member + &"]".repeat(levels)
+    };
+    let mut text = "1".to_owned();
+    while text.len() < bytes.min(DISGUISED_BYTES_MAX) {
+        text = around(&text, 120);
+    }
+    around(&text, 50)
 }
 
 /// The keys beside a grown one, without which most requests end at once.

@@ -33,6 +33,12 @@ pub(super) struct Grown {
     pub(super) make: Box<dyn Fn(usize) -> Vec<u8>>,
 }
 
+/// A message around the one that grows, and its field that leads on.
+struct Step {
+    message: String,
+    number: i32,
+}
+
 struct Messages(BTreeMap<String, DescriptorProto>);
 
 /// The requests for all RPCs of some descriptors.
@@ -63,22 +69,22 @@ impl Messages {
     }
 
     /// The ways to grow a message. What gets it past the first checks comes before the grown field.
-    fn grow(&self, name: &str, around: &mut Vec<String>) -> Vec<Way> {
-        around.push(name.to_owned());
+    fn grow(&self, name: &str, around: &mut Vec<Step>) -> Vec<Way> {
         let (fields, mut ways) = (&self.0[name].field, Vec::<Way>::new());
         let valid = Vec::from_iter(fields.iter().flat_map(valid_value));
         for field in fields {
+            around.push(Step { message: name.to_owned(), number: field.number() });
             for (way, make) in self.grow_field(field, around) {
                 let valid = valid.clone();
                 let whole = move |bytes| [&valid[..], &make(bytes)].concat();
                 ways.push((format!("{}{way}", field.name()), Box::new(whole)));
             }
+            around.pop();
         }
-        around.pop();
         ways
     }
 
-    fn grow_field(&self, field: &FieldDescriptorProto, around: &mut Vec<String>) -> Vec<Way> {
+    fn grow_field(&self, field: &FieldDescriptorProto, around: &mut Vec<Step>) -> Vec<Way> {
         let (number, is_list) = (field.number(), field.label() == Label::Repeated);
         let mut ways = Vec::<Way>::new();
         let mut add =
@@ -105,9 +111,9 @@ impl Messages {
         } else if is_list {
             add(" numbers", Box::new(move |bytes| entry(number, &vec![1; bytes / 8 * 8])));
         }
-        if kind == Type::Message && around.iter().any(|name| name == field.type_name()) {
-            let nest = move |inner: Vec<u8>, _| entry(number, &inner);
-            add(" nested", Box::new(move |_| (0..200).fold(Vec::new(), nest)));
+        if let Some(start) = around.iter().position(|step| step.message == field.type_name()) {
+            let circle = Vec::from_iter(around[start..].iter().map(|step| step.number));
+            add(" nested", Box::new(move |bytes| entry(number, &nested(&circle, bytes / 5))));
         } else if kind == Type::Message {
             for (way, make) in self.grow(field.type_name(), around) {
                 add(&format!(".{way}"), Box::new(move |bytes| entry(number, &make(bytes))));
@@ -132,7 +138,22 @@ fn valid_value(field: &FieldDescriptorProto) -> Vec<u8> {
     }
 }
 
-fn entry(number: i32, value: &[u8]) -> Vec<u8> {
+/// So many messages within each other, which go through the fields of a circle again and again.
+pub(super) fn nested(circle: &[i32], levels: usize) -> Vec<u8> {
+    // Each head has the length of what follows, so the bytes are written from the end.
+    let mut reversed = Vec::new();
+    for level in (0..levels).rev() {
+        let mut head = Vec::new();
+        let number = circle[level % circle.len()].cast_unsigned();
+        encode_key(number, WireType::LengthDelimited, &mut head);
+        encode_varint(reversed.len() as u64, &mut head);
+        reversed.extend(head.iter().rev());
+    }
+    reversed.reverse();
+    reversed
+}
+
+pub(super) fn entry(number: i32, value: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(value.len() + 8);
     encode_key(number.cast_unsigned(), WireType::LengthDelimited, &mut bytes);
     encode_varint(value.len() as u64, &mut bytes);

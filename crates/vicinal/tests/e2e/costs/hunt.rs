@@ -126,7 +126,7 @@ fn hunt_http(small: Small, all: &[Grown]) {
     });
 }
 
-fn json_of((status, text): (u16, String)) -> Value {
+pub(super) fn json_of((status, text): (u16, String)) -> Value {
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{status} {text:.200}: {error}"))
 }
 

@@ -97,7 +97,10 @@ fn one_command_brings_rows_and_users_back_72() {
 #[cfg(feature = "s3")]
 #[test]
 fn real_s3_holds_the_backups_72() {
-    let (Ok(endpoint), desk) = (std::env::var("VICINAL_TEST_S3"), Desk::new()) else { return };
+    let Ok(endpoint) = std::env::var("VICINAL_TEST_S3") else {
+        return vicinal_tests::skip("it needs the S3 server that `make test-s3` starts");
+    };
+    let desk = Desk::new();
     lose_a_server(&desk, |name| {
         desk.setup(name).with("SNAPSHOTS__STORE", "s3://test/backups").with_bucket_at(&endpoint)
     });

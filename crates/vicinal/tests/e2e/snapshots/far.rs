@@ -67,7 +67,9 @@ async fn a_far_collection_lives_in_a_directory() {
 #[cfg(feature = "s3")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn real_s3_holds_a_far_collection_and_its_snapshot() {
-    let Ok(endpoint) = std::env::var("VICINAL_TEST_S3") else { return };
+    let Ok(endpoint) = std::env::var("VICINAL_TEST_S3") else {
+        return vicinal_tests::skip("it needs the S3 server that `make test-s3` starts");
+    };
     let directory = tempfile::tempdir().expect("a directory");
     live_through(&setup(directory.path(), "s3://test/far").with_bucket_at(&endpoint)).await;
 }
