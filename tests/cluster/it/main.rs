@@ -40,7 +40,7 @@ fn a_seed_repeats_exactly() {
 fn every_planted_bug_is_found() {
     for bug in vicinal_storage::Bug::OF_CLUSTERS {
         let (seed, text) =
-            vicinal_cluster_tests::find_planted(bug, 0..SEEDS, |seed, is_on, trace| {
+            vicinal_cluster_tests::find_planted("cluster", bug, 0..SEEDS, |seed, is_on, trace| {
                 World::run(seed, trace, &|disk: &SimDisk| disk.plant(is_on.then_some(bug)));
             });
         println!("{bug:?}: found by seed {seed}: {}", text.lines().next().unwrap_or_default());

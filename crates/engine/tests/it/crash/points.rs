@@ -88,9 +88,11 @@ pub(crate) fn crash_everywhere(
 }
 
 /// One in how many calls a sweep takes, and the first of them. The seed of the run chooses that.
+/// A run with a share of the seeds takes the same share of the usual calls.
 pub(crate) fn sample(usual: usize) -> (usize, usize) {
     let asked = |name| std::env::var(name).ok().and_then(|text| text.parse::<usize>().ok());
-    let every = asked("VICINAL_CRASH_EVERY").unwrap_or(usual).max(1);
+    let one_in = usize::try_from(vicinal_cluster_tests::seeds_one_in()).expect("a small number");
+    let every = asked("VICINAL_CRASH_EVERY").unwrap_or(usual * one_in).max(1);
     (every, asked("PROPTEST_RNG_SEED").unwrap_or(0) % every)
 }
 

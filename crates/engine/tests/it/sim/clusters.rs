@@ -76,7 +76,8 @@ fn the_simulator_finds_planted_bugs_of_schemas_and_the_feed() {
         let planted = |seed, is_on: bool, trace: &mut Trace| {
             Run::play(seed, Setting::Planted(is_on.then_some(bug)), trace)
         };
-        let (seed, how) = vicinal_cluster_tests::find_planted(bug, 0..100, planted);
+        let (seed, how) =
+            vicinal_cluster_tests::find_planted("cluster of engines", bug, 0..100, planted);
         crate::crash::say(&format!("{bug:?}, seed {seed}: {how:.200}"));
     }
 }

@@ -131,7 +131,7 @@ fn the_simulator_finds_planted_bugs_of_tiers() {
     for bug in Bug::OF_TIERS {
         let planted =
             |seed, is_on: bool, trace: &mut Trace| run_with(is_on.then_some(bug), seed, trace);
-        let (seed, how) = find_planted(bug, 0..100, planted);
+        let (seed, how) = find_planted("engine with a store", bug, 0..100, planted);
         say(&format!("{bug:?}, seed {seed}: {how:.150}"));
     }
 }

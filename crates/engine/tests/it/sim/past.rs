@@ -117,7 +117,7 @@ fn the_simulator_finds_planted_bugs_of_history() {
         Bug::SweepIgnoresPast,
         Bug::UndoWithoutGuard,
     ] {
-        let (seed, how) = find_planted(bug, 0..100, |seed, is_on, trace| {
+        let (seed, how) = find_planted("engine", bug, 0..100, |seed, is_on, trace| {
             let disk = SimDisk::new(seed);
             disk.plant(is_on.then_some(bug));
             let draw = if bug == Bug::SweepIgnoresPast { Draw::far(seed) } else { Draw::new(seed) };

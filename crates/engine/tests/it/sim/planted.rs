@@ -22,7 +22,7 @@ const RARE: [Bug; 5] = [
 #[test]
 fn the_simulator_finds_planted_bugs() {
     for bug in Bug::ALL.into_iter().filter(|bug| !RARE.contains(bug)) {
-        let (seed, how) = find_planted(bug, 0..SEEDS, |seed, is_on, trace| {
+        let (seed, how) = find_planted("engine", bug, 0..SEEDS, |seed, is_on, trace| {
             let disk = SimDisk::new(seed);
             disk.plant(is_on.then_some(bug));
             Run::new((seed, Draw::new(seed)), disk, trace).play();

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_cluster_tests::share_of;
 use vicinal_engine::{
     ApplyMode, CollectionHandle, Engine, Get, IdRef, Missing, Selection, Update, UpsertCondition,
     Write, WriteOutcome, verify,
@@ -277,7 +278,7 @@ impl History {
 #[test]
 fn each_tenant_has_the_answers_of_its_own_collection() {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
-    let all = 0..number("VICINAL_TENANT_HISTORIES").unwrap_or(HISTORIES);
+    let all = 0..number("VICINAL_TENANT_HISTORIES").unwrap_or(share_of(HISTORIES));
     for seed in number("VICINAL_TENANT_SEED").map_or(all, |seed| seed..seed + 1) {
         (0..STEPS).fold(History::new(seed), History::step).check();
     }
@@ -287,7 +288,7 @@ fn each_tenant_has_the_answers_of_its_own_collection() {
 fn clones_and_undos_have_the_rows_of_their_moments() {
     use vicinal_engine::{Erasure, Slip, Undo};
     let cancel = &Cancel::never();
-    for seed in 0..HISTORIES / 3 {
+    for seed in 0..share_of(HISTORIES / 3) {
         let (mut history, mut moments) = (History::new(seed), Vec::new());
         let shape = history.shape;
         let rows = |of: CollectionHandle| {
@@ -335,8 +336,9 @@ fn clones_and_undos_have_the_rows_of_their_moments() {
 fn an_erased_tenant_leaves_the_files_that_it_has_shared() {
     use crate::history::files_with;
     let (cancel, mut erased) = (&Cancel::never(), 0);
-    for history in
-        (0..HISTORIES / 3).map(History::new).filter(|of| of.shape.key == ScalarType::String)
+    for history in (0..share_of(HISTORIES / 3))
+        .map(History::new)
+        .filter(|of| of.shape.key == ScalarType::String)
     {
         let mut history = (0..STEPS).fold(history, History::step);
         history.split();

@@ -134,7 +134,7 @@ fn live(seed: u64, bug: Option<Bug>) {
 #[test]
 fn random_trees_agree_with_the_oracle_on_every_layout() {
     let first: u64 = std::env::var("PROPTEST_RNG_SEED").map_or(1, |seed| seed.parse().unwrap());
-    (first..first + 2).for_each(|seed| live(seed, None));
+    (first..first + vicinal_cluster_tests::share_of(2)).for_each(|seed| live(seed, None));
 }
 
 #[test]

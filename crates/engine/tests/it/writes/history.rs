@@ -9,6 +9,7 @@ use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_cluster_tests::share_of;
 use vicinal_engine::{
     Engine, EngineOptions, RowFilter, SegmentDescription, SegmentState, Selection, Update, Write,
     WriteOutcome,
@@ -324,7 +325,9 @@ fn id_of(engine: &Engine, name: &str) -> ColumnId {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        failure_persistence: None, ..ProptestConfig::default()
+        cases: u32::try_from(share_of(ProptestConfig::default().cases.into())).expect("no more"),
+        failure_persistence: None,
+        ..ProptestConfig::default()
     })]
 
     #[test]

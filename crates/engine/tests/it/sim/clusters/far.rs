@@ -153,15 +153,16 @@ fn far_seeds_run_twice_leave_equal_traces() {
 #[test]
 fn the_simulator_finds_planted_bugs_of_tiers() {
     for bug in Bug::OF_TIERS {
-        let (seed, how) = find_planted(bug, 0..100, |seed, is_on, trace| {
-            let run = Run::with(Draw::far(seed), Setting::Planted(is_on.then_some(bug)));
-            // With several replicas the skipped node must lag far behind, which takes dozens of seeds.
-            if bug == Bug::SweepSkipsNode {
-                let spec = &mut run.0.lock().spec;
-                (spec.shards, spec.replicas, spec.readers) = (4, Some(1), 0);
-            }
-            run.play_through(trace);
-        });
+        let (seed, how) =
+            find_planted("cluster with a store", bug, 0..100, |seed, is_on, trace| {
+                let run = Run::with(Draw::far(seed), Setting::Planted(is_on.then_some(bug)));
+                // With several replicas the skipped node must lag far behind, which takes dozens of seeds.
+                if bug == Bug::SweepSkipsNode {
+                    let spec = &mut run.0.lock().spec;
+                    (spec.shards, spec.replicas, spec.readers) = (4, Some(1), 0);
+                }
+                run.play_through(trace);
+            });
         say(&format!("{bug:?}, seed {seed}: {how:.200}"));
     }
 }

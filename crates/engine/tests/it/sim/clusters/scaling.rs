@@ -195,7 +195,7 @@ fn the_simulator_finds_planted_bugs_of_splits() {
         let planted = |seed, is_on: bool, trace: &mut Trace| {
             Run::play(seed, Setting::Planted(is_on.then_some(bug)), trace)
         };
-        let (seed, how) = find_planted(bug, 0..100, planted);
+        let (seed, how) = find_planted("cluster of engines", bug, 0..100, planted);
         say(&format!("{bug:?}, seed {seed}: {how:.200}"));
     }
 }
