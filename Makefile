@@ -1,6 +1,6 @@
 # Vicinal's commands; `make` lists them.
 #
-# Tests and checks share the profile `test`. Experiments have the profile `release`, and what is
+# Tests and checks share the profile `test`. Benchmarks have the profile `release`, and what is
 # shipped has `dist`.
 # Cargo takes the features of what is selected, so commands name the workspace, or `vicinal`
 # beside a crate: with a crate alone half of the dependencies would be compiled once more.
@@ -12,16 +12,20 @@ TESTED     := $(TARGET_DIR)/debug/vicinal
 IMAGE      ?= vicinal
 
 # All that is compiled for tests is linted on the way, which spares a pass over all code.
-LINTED := RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/rustc
+# EXTRA_CFLAGS is for jemalloc, as in .cargo/config.toml.
+LINTED := RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/rustc EXTRA_CFLAGS='-g0 -O1'
 TESTS  := $(LINTED) cargo test --locked
 # With a test among the targets, dependencies get the features that they have in tests.
 BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 
 # Property tests try the same cases in every run, so that a change is judged by itself.
 export PROPTEST_RNG_SEED ?= 1
+# `make test` takes one in so many seeds of the simulations. CI takes all.
+ONE_IN ?= 5
+RUNNER := $(LINTED) python3 -B tests/run.py
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build dist program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel packages packages-check macos-check arm-check arm-packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program check check-format check-tidy test test-changed t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel bench-wheel packages packages-check macos-check arm-check arm-packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -29,23 +33,38 @@ help: ## Lists these commands
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1|\2/p' Makefile \
 		| while IFS='|' read -r command text; do printf '%-26s%s\n' "$$command" "$$text"; done
 
-deps: ## Installs what building needs (libhwloc-dev, libudev-dev, pkg-config, the pinned Rust)
+deps: ## Installs what building needs (compilers, hwloc, udev, pkg-config, Python, the pinned Rust)
 	@deploy/install-deps.sh
 
 build: deps ## Builds an optimised binary, and again in minutes after an edit
+	@deploy/say-duration.sh build
 	cargo build --release --workspace --bins --locked
 	@echo 'built: $(VICINAL)'
 
-dist: deps ## Builds the binary that is shipped and measured, with link-time optimisation
+dist: deps ## Builds the binary that is shipped, with link-time optimisation
 	cargo build --profile dist --workspace --bins --locked
 	@echo 'built: $(SHIPPED)'
 
 program: deps ## Builds the binary and the Python module as the tests use them
 	$(BUILD) --lib --bins
 
-test: deps ## Checks format and lints, runs all tests
+check: deps ## Checks format, the tree's rules, links and all Python, without compiling the program
+	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync check-format check-tidy lint-python docs
+
+check-format:
 	cargo fmt --all --check
-	$(LINTED) python3 tests/run.py
+
+check-tidy:
+	$(TESTS) --workspace --test tidy -- --quiet
+
+test: deps ## Checks format and lints, runs all tests; ONE_IN=1 takes all seeds of the simulations
+	@deploy/say-duration.sh test
+	cargo fmt --all --check
+	VICINAL_SEEDS_ONE_IN=$(ONE_IN) $(RUNNER)
+
+test-changed: deps ## The same without the test programs that have passed with the same inputs
+	cargo fmt --all --check
+	VICINAL_SEEDS_ONE_IN=$(ONE_IN) $(RUNNER) --changed
 
 # A crate's integration tests bear its name. Three packages have theirs under another.
 PROGRAM ?= $(or $(PROGRAM_$(CRATE)),$(if $(wildcard crates/$(CRATE)/tests/it tests/$(CRATE)/it),$(CRATE),lib))
@@ -59,11 +78,12 @@ t: ## Builds and runs one test program: CRATE=engine TEST=name, PROGRAM=lib for 
 	@[ -n '$(CRATE)' ] || { echo 'name a crate: make t CRATE=engine TEST=name' >&2; exit 2; }
 	$(TESTS) $(SELECTED) --no-fail-fast -- $(TEST)
 
-test-build: deps ## Compiles all tests without running them
+test-build: deps ## Compiles and lints all tests without running them; a warning is an error
 	$(BUILD) --lib --bins --tests --examples
+	$(RUNNER) --build
 
 test-repeat: deps ## Runs all tests ROUNDS=5 times with new seeds, beside a busy core
-	$(LINTED) python3 tests/run.py --repeat $(or $(ROUNDS),5)
+	$(RUNNER) --repeat $(or $(ROUNDS),5)
 
 test-features: ## Tests the engine faiss
 	@deploy/install-deps.sh --faiss
@@ -77,7 +97,7 @@ released-check: deps ## Compiles the programs of earlier releases against the cl
 	cargo check -p vicinal-released --locked
 
 release-check: packages ## Counts the shipped program's instructions (needs valgrind), runs its demos and end-to-end tests
-	benches/request.sh --check $(SHIPPED)
+	WHEEL=$$(echo dist/*.whl) benches/request.sh --check $(SHIPPED)
 	$(SHIPPED) demo
 	$(SHIPPED) demo --cluster
 	$(SHIPPED) demo --tier
@@ -124,14 +144,19 @@ cluster-demo: demo ## Starts three nodes, kills the leader under load, checks ev
 tier-demo: DEMO_FLAGS = --tier
 tier-demo: demo ## Loads a far collection, searches it from the store, L2 and L1, cleans up
 
-# Where there is no release build, the demo makes do with one that compiles in half the time.
+# The demo takes the build that is there: the optimised one, or that of the tests. Otherwise it makes
+# the one that compiles soonest.
 demo: deps ## Starts a server, loads real data, searches it, cleans up
-ifeq ($(wildcard $(VICINAL)),)
-	cargo build -p vicinal --no-default-features --locked
-	$(TARGET_DIR)/debug/vicinal demo $(DEMO_FLAGS)
-else
+	@deploy/say-duration.sh demo
+ifneq ($(wildcard $(VICINAL)),)
 	cargo build --release --workspace --bins --locked
 	$(VICINAL) demo $(DEMO_FLAGS)
+else ifneq ($(wildcard $(TARGET_DIR)/debug/deps/e2e-* $(TARGET_DIR)/debug/libvicinal_python.*),)
+	$(BUILD) --bin vicinal
+	$(TESTED) demo $(DEMO_FLAGS)
+else
+	CARGO_INCREMENTAL=0 cargo build -p vicinal --no-default-features --locked
+	$(TESTED) demo $(DEMO_FLAGS)
 endif
 
 docs: ## Builds the manual as a site with search, and checks its links (Zensical from PyPI)
@@ -144,17 +169,10 @@ fmt: ## Formats all code
 lint: deps ## Runs clippy alone, warnings are errors
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 
-PYTHON := $(TARGET_DIR)/python
+lint-python: ## Checks the types and style of all Python (mypy, pyright and ruff from PyPI)
+	tests/lint-python.sh
 
-lint-python: ## Checks the types and style of all Python (mypy and ruff from PyPI)
-	@deploy/python-env.sh python tests/lint-requirements.txt >/dev/null
-	find . -name target -prune -o -name node_modules -prune -o -name '*.py' -print >$(PYTHON)/files
-	@# Types that depend on libraries are checked by `make test-python`, `test-http`, `test-milvus` and `check-moving`.
-	grep -Ev '^./(clients/python|benches/python|benches/postgres|tests/http|tests/milvus|tests/moving)[/.]' $(PYTHON)/files >$(PYTHON)/plain-files
-	xargs $(PYTHON)/bin/mypy --strict --ignore-missing-imports <$(PYTHON)/plain-files
-	xargs $(PYTHON)/bin/ruff check <$(PYTHON)/files
-
-test-python: program ## Checks the Python client's types, runs its tests and examples on a wheel
+test-python: program ## Runs the Python client's tests and examples on both wheels
 	VICINAL_PROGRAM=$(TESTED) VICINAL_MODULE=$(TARGET_DIR)/debug/libvicinal_python.so \
 		DIST=$(TARGET_DIR)/debug/dist deploy/build-packages.sh wheel
 	clients/python/check.sh $(TARGET_DIR)/debug/dist/vicinal-*.whl
@@ -177,6 +195,11 @@ build-all: deps
 
 wheel: build-all ## Builds the Python wheel, with the server in it, into dist/
 	deploy/build-packages.sh wheel
+
+bench-wheel: deps ## Builds the wheels that benchmarks take, in the profile `release`
+	cargo build --release --workspace --locked
+	VICINAL_PROGRAM=$(VICINAL) VICINAL_MODULE=$(TARGET_DIR)/release/libvicinal_python.so \
+		DIST=$(TARGET_DIR)/release/dist deploy/build-packages.sh wheel
 
 packages: deps ## Builds the wheel, the .deb and the archive into dist/, with profile-guided optimisation
 	deploy/pgo/build.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the cost of a key, of TLS and of wrong passwords for searches.
 
-    VICINAL=target/dist/vicinal benches/access.py
+    VICINAL=target/release/vicinal benches/access.py
 
 It makes its own data and starts its own servers on loopback. It needs openssl, and valgrind to count
 instructions. It takes about three minutes and prints a Markdown table. ROWS, PAIRS and SECONDS_EACH change
@@ -26,7 +26,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-VICINAL = str(Path(os.environ.get("VICINAL", "target/dist/vicinal")).resolve())
+VICINAL = str(Path(os.environ.get("VICINAL", "target/release/vicinal")).resolve())
 ROWS = int(os.environ.get("ROWS", "20000"))
 PAIRS = int(os.environ.get("PAIRS", "15"))
 SECONDS = float(os.environ.get("SECONDS_EACH", "1"))

@@ -5,7 +5,7 @@
 #   VICINAL_DATASETS=DIR benches/all.sh
 #
 # DIR holds sift1m and wordnet384, as benches/README.md describes them. VICINAL names
-# another binary than target/dist/vicinal, SCRATCH the place of the data.
+# another binary than target/release/vicinal, SCRATCH the place of the data.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh

@@ -17,7 +17,7 @@
 #   INDEXES  beside AUTO, one a word: HNSW,m=32 HNSW,codes=sq8 IVF_FLAT IVF_RABITQ
 #   EFFORTS  candidates kept by graphs, and lists probed: 10 to 512, close together
 #   PASSES   over all queries, the best counts: 5
-#   VICINAL  the binary: target/dist/vicinal
+#   VICINAL  the binary: target/release/vicinal
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh

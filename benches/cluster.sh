@@ -16,5 +16,5 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 echo '| fault | times | longest gap of | least, ms | median | 90 % | 99 % | most |'
 echo '|---|--:|---|--:|--:|--:|--:|--:|'
 CLUSTER_ROWS=${ROWS:-200000} CLUSTER_KILLS=${KILLS:-100} CLUSTER_HANGS=${HANGS:-20} \
-    cargo test --workspace --profile dist --locked --test e2e -- cluster:: --test-threads 1 --nocapture |
+    cargo test --workspace --release --locked --test e2e -- cluster:: --test-threads 1 --nocapture |
     tee >(cat >&2) | grep -oE '\| (leader|growth).*'

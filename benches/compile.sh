@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compiles our crates anew in the shipped profile, and prints the CPU seconds of each.
+# Compiles our crates anew in the profile `release`, and prints the CPU seconds of each.
 # Dependencies are compiled if they are missing, and not counted.
 #
 #   benches/compile.sh
@@ -16,8 +16,8 @@ script=$(realpath "${BASH_SOURCE[0]}")
 cd "$(dirname "$script")/.."
 times=$(mktemp)
 trap 'rm -f "$times"' EXIT
-cargo clean --profile dist --workspace
-VICINAL_COMPILE_TIMES=$times RUSTC_WORKSPACE_WRAPPER=$script cargo build --profile dist --workspace --locked
+cargo clean --release --workspace
+VICINAL_COMPILE_TIMES=$times RUSTC_WORKSPACE_WRAPPER=$script cargo build --release --workspace --locked
 printf '| crate | CPU seconds |\n|---|--:|\n'
 awk 'NF == 3 { of[$1] += $2 + $3; of["all"] += $2 + $3 }
     END { for (name in of) printf "| %s | %.0f |\n", name, of[name] }' "$times" | sort -k 4 -n -r

@@ -14,7 +14,7 @@
 #   SEAL_S    seal growing rows after so many seconds, so that a leak shows sooner; not with BASE
 #   PROFILE_S take a CPU profile of the first node for so many seconds, from the start
 #   LOGS      a folder that keeps the servers' logs
-#   VICINAL   another binary than target/dist/vicinal
+#   VICINAL   another binary than target/release/vicinal
 #
 # The servers take their settings from the environment, such as VICINAL_SEARCH__THREADS=1.
 set -euo pipefail

@@ -11,7 +11,7 @@
 # DIR holds wordnet384.base.f16.npy, wordnet384.query.f16.npy and
 # wordnet384.rows.parquet. Arguments go to `vicinal bench filtered`: --clients 8,
 # --seconds 6, --rounds 3, --json, --plot FILE.svg. VICINAL names another binary than
-# target/dist/vicinal; FILTERS another file of filters, METRIC another metric, SCRATCH
+# target/release/vicinal; FILTERS another file of filters, METRIC another metric, SCRATCH
 # the place of the data.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

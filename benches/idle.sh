@@ -3,7 +3,7 @@
 # requests to the store. Takes about five minutes on two cores; run nothing else meanwhile.
 # Progress goes to stderr, a Markdown table to stdout. It makes its own data.
 #
-#   benches/idle.sh [--near] [PROGRAM=target/dist/vicinal]
+#   benches/idle.sh [--near] [PROGRAM=target/release/vicinal]
 #
 # The collections are far ones over a directory, or with --near near ones without a store.
 # COLLECTIONS (1000) and WATCH_S (30) change the load, SCRATCH the place of the data.

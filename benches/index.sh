@@ -19,7 +19,7 @@
 #   RESULTS  where the lines go that were measured: DIR/results
 #   THREADS  that build: 0, which is all cores
 #   PASSES   over all queries, the best counts: 3
-#   VICINAL  the binary: target/dist/vicinal. Built without `--features faiss`, it
+#   VICINAL  the binary: target/release/vicinal. Built without `--features faiss`, it
 #            leaves faiss out, with a note.
 set -euo pipefail
 

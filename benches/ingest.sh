@@ -7,7 +7,7 @@
 #
 # NODES ("1 3"), BATCHES ("100 5000") and WORKERS ("1 4") are the lists to try. ROWS (1000000)
 # changes the load. LOGS is a folder that keeps the servers' logs. VICINAL names another binary than
-# target/dist/vicinal. The servers take their settings from the environment.
+# target/release/vicinal. The servers take their settings from the environment.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 # shellcheck source=benches/stage.sh

@@ -7,7 +7,7 @@
 #   VICINAL_DATASETS=DIR benches/measure.sh [NAME=sift1m]
 #
 # DIR holds NAME.base.u8.npy (or the same with .zst), NAME.query.u8.npy and
-# NAME.truth.i32.npy. VICINAL names another binary than target/dist/vicinal;
+# NAME.truth.i32.npy. VICINAL names another binary than target/release/vicinal;
 # CLIENTS, EFFORTS and SECONDS_EACH change the load, SCRATCH the place of the data.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -9,7 +9,7 @@
 # DIR holds NAME.base.u8.npy (or the same with .zst) and NAME.query.u8.npy. The first
 # ROWS rows are loaded, the others inserted at RATE rows a second. CLIENTS, EFFORT or
 # MIN_RECALL, SECONDS_IDLE and SECONDS_MIXED change the load; VICINAL names another binary than
-# target/dist/vicinal, SCRATCH the place of the data.
+# target/release/vicinal, SCRATCH the place of the data.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh

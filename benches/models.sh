@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Imports texts, searches them and fills a second column, with the real all-MiniLM-L6-v2 behind a small
-# endpoint on loopback. It fails if the hits differ from numpy's. Run `make dist` first.
+# endpoint on loopback. It fails if the hits differ from numpy's. Run `make build` first.
 #
 #   benches/models.sh PREFIX [ROWS [QUERIES]]
 #
@@ -10,5 +10,5 @@
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 tools=$("$tree/deploy/python-env.sh" python-multi "$tree/benches/multi/requirements.txt")
-program=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/dist/vicinal}
+program=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/release/vicinal}
 "$tools/bin/python" -u "$tree/benches/models/real_model.py" "$program" "$@"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares searches for lists of vectors with their own scan, on one thread. Run `make dist` first.
+# Compares searches for lists of vectors with their own scan, on one thread. Run `make build` first.
 #
 #   benches/multi.sh PREFIX [ROWS [QUERIES]]
 #
@@ -10,5 +10,5 @@
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 tools=$("$tree/deploy/python-env.sh" python-multi "$tree/benches/multi/requirements.txt")
-program=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/dist/vicinal}
+program=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/release/vicinal}
 PYTHONPATH=$tree/benches/vectors "$tools/bin/python" -Bu "$tree/benches/multi/max_sim.py" "$program" "$@"

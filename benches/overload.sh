@@ -6,7 +6,7 @@
 #   benches/overload.sh [--kinds cheap,costly,writes] [--connections 64,5000] [--deadlines 0.2,1]
 #                       [--loads 0.7,2,10] [--seconds 10] [--cores 0.2] [--nodes 1] [--plot FILE.svg]
 #
-# VICINAL names another server than target/dist/vicinal, and CLIENT another program for the load.
+# VICINAL names another server than target/release/vicinal, and CLIENT another program for the load.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 # shellcheck source=benches/stage.sh

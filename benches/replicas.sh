@@ -6,7 +6,7 @@
 #   VICINAL_DATASETS=DIR benches/replicas.sh
 #
 # DIR holds wordnet384.base.f16.npy and wordnet384.query.f16.npy. ROWS (50000) changes the load, and
-# PAIRS (3) the number of runs. VICINAL names another binary than target/dist/vicinal.
+# PAIRS (3) the number of runs. VICINAL names another binary than target/release/vicinal.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh

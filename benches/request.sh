@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # The cost of a small request: its instructions by part, one client's latency, and its CPU time beside
-# nghttpd's for the same bytes. It takes about two minutes for each program. Run `make wheel` first.
+# nghttpd's for the same bytes. It takes about two minutes for each program. Run `make bench-wheel` first.
 #
 #   benches/request.sh PROGRAM...
 #   benches/request.sh --check PROGRAM
 #
 # --check only counts instructions, and fails 5 % above benches/budgets.json.
-# WHEEL names another wheel than that in dist/.
+# WHEEL names another wheel than that of `make bench-wheel`.
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 script=request_costs.py needed=(valgrind h2load nghttpd)
@@ -19,6 +19,6 @@ for program in "${needed[@]}"; do
         { echo "$program is missing: apt-get install valgrind nghttp2-client nghttp2-server" >&2; exit 1; }
 done
 tools=$("$tree/deploy/python-env.sh" python-bench "$tree/benches/python/requirements.txt")
-wheels=("$tree"/dist/*.whl)
+wheels=("${CARGO_TARGET_DIR:-$tree/target}"/release/dist/*.whl)
 "$tools/bin/pip" install --quiet --disable-pip-version-check --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
 "$tools/bin/python" -B "$tree/benches/python/$script" "$@"

@@ -7,7 +7,7 @@
 #   VICINAL_DATASETS=DIR benches/snapshots.sh [NAME=sift1m]
 #
 # DIR holds NAME.base.u8.npy (or the same with .zst) and NAME.query.u8.npy. ROWS changes
-# the load; VICINAL names another binary than target/dist/vicinal, SCRATCH the place
+# the load; VICINAL names another binary than target/release/vicinal, SCRATCH the place
 # of the data.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

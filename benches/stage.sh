@@ -4,12 +4,12 @@
 set -euo pipefail
 
 bench=$(basename "${BASH_SOURCE[1]}" .sh)
-vicinal=${VICINAL:-${CARGO_TARGET_DIR:-$(dirname "${BASH_SOURCE[0]}")/../target}/dist/vicinal}
+vicinal=${VICINAL:-${CARGO_TARGET_DIR:-$(dirname "${BASH_SOURCE[0]}")/../target}/release/vicinal}
 
 fail() { printf '%s: %s\n' "$bench" "$*" >&2; exit 1; }
 say() { printf '%s: %s\n' "$bench" "$*" >&2; }
 
-need_vicinal() { [[ -x $vicinal ]] || fail "$vicinal is not there: make dist, or set VICINAL"; }
+need_vicinal() { [[ -x $vicinal ]] || fail "$vicinal is not there: make build, or set VICINAL"; }
 
 # Finds the data sets, of which $1 is a file, makes the directory $scratch, and gives the
 # server to come its ports. What runs as $server or $writer in the end is killed.

@@ -10,7 +10,7 @@
 #
 # DIR holds NAME.base.u8.npy (or the same with .zst) and NAME.query.u8.npy. ROWS,
 # DIMENSION and CLIENTS change the load; VICINAL names another binary than
-# target/dist/vicinal, SCRATCH the place of the data.
+# target/release/vicinal, SCRATCH the place of the data.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures the portable Python wheel against the compiled one. Run `make wheel` first.
+# Measures the portable Python wheel against the compiled one. Run `make bench-wheel` first.
 # It fails if the portable one loads vectors at less than half the rate.
 #
 #   benches/wheels.sh [--pairs 9] [--megabytes 200]
@@ -7,7 +7,7 @@
 # DIST names another folder with the wheels, and VICINAL another program than the wheel's.
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
-dist=${DIST:-$tree/dist}
+dist=${DIST:-${CARGO_TARGET_DIR:-$tree/target}/release/dist}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 python3 -m venv "$work/env"

@@ -67,7 +67,7 @@ check_build_context() {
 check_libraries() {
     local library package installs brought needed=() provided=(libc6 libgcc-s1)
     if ldd "$binary" | grep -F 'not found'; then fail "$binary lacks the libraries above"; fi
-    command -v dpkg-query >/dev/null || { say "no dpkg here: libraries were not checked"; return; }
+    command -v dpkg-query >/dev/null || { echo "SKIPPED the libraries of $dockerfile: there is no dpkg"; return; }
     read -r -a installs <<<"$(sed -n 's/.*apt-get install \([^&]*\).*/\1/p' <<<"$final_stage" | tr '\n' ' ')"
     for package in "${installs[@]}"; do
         [[ $package != -* ]] || continue
@@ -118,7 +118,7 @@ check_nvrtc() {
     mkdir "$folder"
     if ! python3 -m pip --disable-pip-version-check download --quiet --no-deps \
         --only-binary=:all: --dest "$folder" "$wheel" 2>/dev/null; then
-        say "$wheel cannot be had from PyPI here: NVRTC was not checked"
+        echo "SKIPPED the NVRTC of $dockerfile: $wheel cannot be had from PyPI"
         return
     fi
     python3 -m zipfile -e "$folder"/*.whl "$folder"

@@ -32,7 +32,7 @@ python=$(deploy/python-env.sh kubernetes deploy/kubernetes-requirements.txt)/bin
 # With a network and an /etc/hosts of their own, the servers keep the chart's names and ports.
 apart=(unshare --net --mount --map-root-user)
 if ! "${apart[@]}" true; then
-    echo 'kubernetes: the servers are skipped, since this machine allows no namespaces'
+    echo 'SKIPPED the chart with real servers: this machine allows no namespaces'
     exit
 fi
 "${apart[@]}" "$python" deploy/check_chart.py "$program" servers

@@ -43,7 +43,7 @@ check_unit() {
     say "systemd-analyze verify is content with $1"
     version=$(systemd-analyze --version | awk 'NR == 1 {print $2}')
     if ((${version%%[^0-9]*} < 250)); then
-        say "systemd $version cannot rate a file: exposure was not checked"
+        echo "SKIPPED the exposure of the unit: systemd $version cannot rate a file"
     elif rating=$(systemd-analyze security --offline=true --no-pager \
         --threshold="$exposure_max_tenths" "$scratch/vicinal.service" 2>&1); then
         say "${rating##*→ }"
@@ -91,7 +91,7 @@ wait_for() {
 check_calls() {
     local permitted address refused code=0 waited log="$scratch/log" data="$scratch/data"
     if ! command -v strace >/dev/null || ! strace -qq -o /dev/null true 2>/dev/null; then
-        say "strace is not installed or may not trace here: system calls were not checked"
+        echo "SKIPPED the system calls of the unit: strace is not installed or may not trace"
         return
     fi
     # A name that this machine's processor does not have is none to strace either.
@@ -140,7 +140,7 @@ check_device_files() {
 check_scripts
 check_device_files
 if ! command -v systemd-analyze >/dev/null; then
-    say "systemd-analyze is not installed here: the unit was not checked"
+    echo "SKIPPED the unit: systemd-analyze is not installed"
     exit 0
 fi
 [[ -x $binary ]] || fail "$binary is not there: make build"

@@ -14,8 +14,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # What each is for: a C compiler and linker (zstd, the final link), a C++ compiler (the
 # tests of kernels/), make (this tree's commands), pkg-config (finds hwloc), hwloc and
-# libudev (which cores share a memory).
+# libudev (which cores share a memory), Python (runs the tests, the lints and the packaging).
 packages=(gcc g++ libc6-dev make pkg-config libhwloc-dev libudev-dev)
+python3 -c 'import ensurepip, venv' 2>/dev/null || packages+=(python3 python3-venv)
 # faiss: cmake 3.24 and BLAS.
 faiss_packages=(cmake libopenblas-dev)
 is_for_tests=
@@ -93,8 +94,8 @@ elif [[ -n $is_for_tests || ${1:-} == --arm ]]; then
     fail "not a Debian or Ubuntu system: install ${packages[*]} by hand"
 elif [[ $(uname -s) == Darwin ]]; then
     xcode-select --print-path >/dev/null || fail "the C compiler is missing: xcode-select --install"
-elif ! pkg-config --exists hwloc 2>/dev/null; then
-    fail "not a Debian or Ubuntu system: install gcc, g++, make, pkg-config and the headers of hwloc 2 by hand"
+elif ! pkg-config --exists hwloc 2>/dev/null || ! command -v python3 >/dev/null; then
+    fail "not a Debian or Ubuntu system: install gcc, g++, make, pkg-config, Python 3 and the headers of hwloc 2 by hand"
 elif [[ ${1:-} == --faiss ]]; then
     say "not a Debian or Ubuntu system: faiss also needs cmake 3.24 and OpenBLAS"
 fi

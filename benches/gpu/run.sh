@@ -4,7 +4,7 @@
 #
 #   benches/gpu/run.sh [arguments of `vicinal bench gpu`]
 #
-# VICINAL is the binary: target/dist/vicinal, which `strip` makes a fifth as large. What
+# VICINAL is the binary: target/release/vicinal, which `strip` makes a fifth as large. What
 # `make gpu-compile` has built ahead in target/kernels is taken where there is no NVRTC; what
 # is compiled here is kept there. Exit code 3: there is no GPU.
 set -euo pipefail
@@ -32,7 +32,7 @@ for library in libnvrtc.so libcuda.so.1; do
 done
 
 target=${CARGO_TARGET_DIR:-target}
-vicinal=${VICINAL:-$target/dist/vicinal}
+vicinal=${VICINAL:-$target/release/vicinal}
 "$vicinal" bench gpu --kernels "$target/kernels" "$@"
 if command -v python3 >/dev/null; then
     python3 benches/gpu/others.py

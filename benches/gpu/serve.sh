@@ -8,7 +8,7 @@
 # DIR holds NAME.base.u8.npy (or the same with .zst) and NAME.query.u8.npy. ROWS, CLIENTS
 # (several numbers are several rows of the table), SECONDS_EACH and COMPARED (queries whose
 # answers must be the same) change the load; VICINAL names another binary than
-# target/dist/vicinal, SCRATCH the place of the data. Without a GPU it ends with an
+# target/release/vicinal, SCRATCH the place of the data. Without a GPU it ends with an
 # error, after the first half; GPU=off measures that half twice.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

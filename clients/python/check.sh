@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the Python package: its types and stubs, then the tests and examples on both built wheels.
+# Checks the Python package: its stubs against the module, and the tests and examples on both built wheels.
 #
 #   clients/python/check.sh WHEEL [PYTEST ARGUMENTS]
 #
@@ -12,13 +12,6 @@ package=$PWD
 tools=$(../../deploy/python-env.sh python-tests "$package/requirements.txt")
 "$tools/bin/pip" install --quiet --force-reinstall --no-deps "$wheel"
 export PYTHONPYCACHEPREFIX=$tools/bytecode MYPY_CACHE_DIR=$tools/mypy HF_HOME=${HF_HOME:-$tools/models}
-
-types() {
-    PYRIGHT_PYTHON_IGNORE_WARNINGS=1 "$tools/bin/pyright" --pythonpath "$tools/bin/python"
-    "$tools/bin/mypy"
-    cd "$tools"
-    bin/stubtest vicinal._native
-}
 
 # Its environment has only the wheel, and borrows the libraries and the server of the other.
 portable() {
@@ -36,14 +29,14 @@ suite() {
     "$1/bin/python" -P -m pytest --quiet -rfEs -p no:cacheprovider "${@:2}"
 }
 
-types &
-typing=$!
+(cd "$tools" && bin/stubtest vicinal._native) &
+stubs=$!
 portable "$@" >"$tools/portable.log" 2>&1 &
 status=0
 echo 'the compiled wheel:'
 suite "$tools" "$@" || status=1
 wait $! || status=1
-wait $typing || status=1
+wait $stubs || status=1
 echo 'the portable wheel:'
 cat "$tools/portable.log"
 exit $status

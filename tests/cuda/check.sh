@@ -7,7 +7,7 @@ program=$(realpath -e "${1:?usage: tests/cuda/check.sh VICINAL, the built binary
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 if [[ $(uname -m) != x86_64 ]]; then
-    echo "NVRTC 12.0 is to be had only for x86_64: the CUDA path was not checked"
+    echo "SKIPPED the CUDA path: NVRTC 12.0 is to be had only for x86_64"
     exit
 fi
 python=$(deploy/python-env.sh python-cuda tests/cuda/requirements.txt)

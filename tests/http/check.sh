@@ -14,7 +14,7 @@ command -v curl >/dev/null || ../../deploy/install-deps.sh --browser
 tools=$(../../deploy/python-env.sh python-http "$PWD/requirements.txt")
 # The compiler and the linter are those of the TypeScript client.
 PATH=$(../../deploy/node-env.sh ../../clients/typescript):$(../../deploy/node-env.sh .):$PATH
-export PYTHONPYCACHEPREFIX=$tools/bytecode MYPY_CACHE_DIR=$tools/mypy
+export PYTHONPYCACHEPREFIX=$tools/bytecode
 
 for folder in generated build; do
     mkdir -p $folder
@@ -25,5 +25,4 @@ buf generate ../../proto --path ../../proto/vicinal --template \
 openapi-typescript ../../proto/openapi.json --output generated/openapi.ts
 tsc
 biome ci --error-on-warnings --colors=off --config-path ../../clients/typescript ./*.ts
-"$tools/bin/mypy" --strict ./*.py
 "$tools/bin/pytest" --quiet -p no:cacheprovider "$@"

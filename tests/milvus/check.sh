@@ -16,9 +16,8 @@ new=$(../../deploy/python-env.sh python-milvus-3.0 "$PWD/requirements-3.0.txt" -
 old=$(../../deploy/python-env.sh python-milvus-2.6 "$PWD/requirements-2.6.txt" --no-deps)
 # LangChain.js names a browser and several clouds as its peers. Its class for Milvus needs none.
 PATH=$(npm_config_legacy_peer_deps=true ../../deploy/node-env.sh node):$PATH
-export PYTHONPYCACHEPREFIX=$new/bytecode MYPY_CACHE_DIR=$new/mypy
+export PYTHONPYCACHEPREFIX=$new/bytecode
 
-"$new/bin/mypy" --strict ./*.py
 tsc --project node
 # The clients mostly sleep between two looks at an index, so both run at once.
 options=(--quiet -p no:cacheprovider --ignore node "$@")

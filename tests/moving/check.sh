@@ -11,6 +11,5 @@ VICINAL_PROGRAM=$(realpath -e "${1:?give the program vicinal}")
 shift
 cd "$(dirname "${BASH_SOURCE[0]}")"
 python=$(../../deploy/python-env.sh python-moving "$PWD/requirements.txt")
-export VICINAL_PROGRAM PYTHONPYCACHEPREFIX=$python/bytecode MYPY_CACHE_DIR=$python/mypy
-"$python/bin/mypy" --strict ./*.py ../../benches/postgres.py
+export VICINAL_PROGRAM PYTHONPYCACHEPREFIX=$python/bytecode
 "$python/bin/pytest" --quiet --disable-plugin-autoload -p no:cacheprovider "$@"

@@ -13,7 +13,7 @@ apart=(unshare --net)
 ((EUID == 0)) || apart+=(--map-root-user)
 
 skip() {
-    printf 'partitions: skipped, since this machine allows no %s\n' "$1"
+    printf 'SKIPPED partitions: this machine allows no %s\n' "$1"
     exit 0
 }
 

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Times commands of the Makefile from nothing, one after the other, in a fresh copy of a commit.
+#
+#   benches/builds.sh COMMIT TARGET...
+#
+#   benches/builds.sh HEAD demo test test     # the second `test` only runs the tests
+#   benches/builds.sh HEAD build
+#
+# Packages are downloaded first, and that is not counted. SCRATCH is the place of the copy.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+(($# >= 2)) || { echo 'give a commit and targets: benches/builds.sh HEAD demo test' >&2; exit 2; }
+
+scratch=$(mktemp -d "${SCRATCH:-${TMPDIR:-/var/tmp}}/vicinal-builds.XXXXXXXX")
+trap 'rm -rf "$scratch"' EXIT
+mkdir "$scratch/tree"
+git archive "$1" | tar -x -C "$scratch/tree"
+printf '%s, %s cores, %s\n\n' "$(git rev-parse --short "$1")" "$(nproc)" \
+    "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)"
+cd "$scratch/tree"
+unset CARGO_TARGET_DIR
+{ make deps && cargo fetch --locked; } >&2
+
+printf '| command | seconds | seconds of CPU time |\n|---|--:|--:|\n'
+TIMEFORMAT='%R %U %S'
+for target in "${@:2}"; do
+    { time make "$target" >&3 2>&3; } 3>&2 2>"$scratch/time"
+    awk -v target="$target" '{ printf "| `make %s` | %.0f | %.0f |\n", target, $1, $2 + $3 }' "$scratch/time"
+done

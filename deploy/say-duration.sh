@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# Says how long a command of the Makefile will take on this machine.
+#
+#   deploy/say-duration.sh demo|test|build
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+target=${CARGO_TARGET_DIR:-target}
+cores=$(nproc 2>/dev/null || sysctl -n hw.ncpu)
+
+# Turns minutes of CPU time on a Xeon of 2 GHz into a range for this machine. A recent core is up to
+# twice as fast. Crates wait for each other, so more than eight cores gain little.
+minutes() {
+    local useful=$((cores < 8 ? cores : 8))
+    printf '%d to %d minutes' $((($1 + 2 * useful - 1) / (2 * useful))) $((($1 + useful - 1) / useful + 1))
+}
+
+# compiling FILE CPU_MINUTES: FILE is a pattern for what the build leaves at its end.
+compiling() {
+    if compgen -G "$target/$1" >/dev/null; then
+        printf 'Only what has changed is compiled.'
+    else
+        printf 'The first build takes %s on %d cores.' "$(minutes "$2")" "$cores"
+    fi
+}
+
+# docs/benchmarks.md has the figures, under "Building and testing".
+case ${1:-} in
+    demo) echo "$(compiling '*/vicinal' 20) The demo then runs for less than a minute." ;;
+    test) echo "$(compiling 'debug/deps/e2e-*' 40) All tests then run for $(minutes 40)." ;;
+    build) echo "$(compiling release/vicinal 65)" ;;
+    *) echo 'name demo, test or build' >&2; exit 2 ;;
+esac
