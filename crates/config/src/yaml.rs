@@ -2,6 +2,7 @@
 //! values in any letter case. Errors give the line and use YAML terms.
 
 use serde::de::DeserializeOwned;
+use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::{Error, UserMessageFormatter};
 
 /// Decodes a file as UTF-8, or as UTF-16 with a byte order mark, which some Windows shells write.
@@ -79,6 +80,8 @@ fn reason(text: &str, error: &Error) -> String {
             message = format!("{place}: the key has no value; give it one, or leave it out");
         } else if let Error::InvalidScalar { ty, .. } = error {
             message = format!("{place}: {} is expected", wanted(ty));
+        } else if let Error::Budget { breach: BudgetBreach::Depth { depth }, .. } = error {
+            message = format!("{place}: it is nested deeper than {} levels", depth - 1);
         } else if !message.contains("line ") {
             message = format!("{place}: {message}");
         }

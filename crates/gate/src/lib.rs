@@ -52,7 +52,7 @@ pub use peeked::Peeked;
 pub use record::{Records, SLOW_ENTRIES_MAX, SlowRequest, Tally, TraceQueue, Views};
 pub use requests::Requests;
 pub use rpc::{Requirement, Rpc};
-pub use shapes::{Content, Shape, Shapes};
+pub use shapes::{Content, Shape, Shapes, too_deep};
 pub use trace::Trace;
 pub use watch::{look, spend};
 pub use windows::{Stretches, Windows, add_node, fill_percentiles};

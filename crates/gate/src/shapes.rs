@@ -74,6 +74,16 @@ pub(crate) enum Value<'a> {
 /// All messages, by their full names with a leading dot.
 struct Named<'a>(Vec<(String, &'a DescriptorProto)>);
 
+/// The refusal of a message that could not be decoded for its depth. prost tells that cause only in
+/// its text, behind the field of every level.
+pub fn too_deep(error: &prost::DecodeError) -> Option<String> {
+    error.to_string().ends_with("recursion limit reached").then(|| {
+        format!(
+            "the request is nested deeper than {MESSAGE_DEPTH_MAX} levels, the recursion limit of protobuf"
+        )
+    })
+}
+
 impl Shapes {
     /// `contents` names fields as `Message.field`, after any part of the package.
     ///

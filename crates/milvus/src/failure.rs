@@ -61,6 +61,10 @@ impl Failure {
         Self::new(Code::Parameter, format!("{what}: invalid parameter"))
     }
 
+    pub(crate) fn undecodable(error: prost::DecodeError) -> Self {
+        Self::invalid(vicinal_gate::too_deep(&error).unwrap_or_else(|| error.to_string()))
+    }
+
     pub(crate) fn unimplemented(feature: impl Display) -> Self {
         Self::new(Code::Unimplemented, format!("Vicinal does not support {feature}"))
     }

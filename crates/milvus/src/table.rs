@@ -166,7 +166,7 @@ impl Table {
 }
 
 fn decode<Q: Message + Default>(message: Bytes) -> Outcome<Q> {
-    let request = Q::decode(message).map_err(Failure::invalid)?;
+    let request = Q::decode(message).map_err(Failure::undecodable)?;
     vicinal_gate::look().map_err(Failure::invalid)?;
     Ok(request)
 }

@@ -213,7 +213,7 @@ fn drafted(
     database: &[KeyValuePair],
     now: u64,
 ) -> Outcome<Draft> {
-    let schema = CollectionSchema::decode(request.schema.clone()).map_err(Failure::invalid)?;
+    let schema = CollectionSchema::decode(request.schema.clone()).map_err(Failure::undecodable)?;
     check_features(&schema)?;
     let shards = u32::try_from(request.shards_num).unwrap_or(0).max(1);
     if shards > SHARDS_MAX {

@@ -17,7 +17,7 @@ use prost::Message as _;
 use vicinal_service::Name;
 
 pub(crate) async fn add_field(cx: &Context, request: AddCollectionFieldRequest) -> Outcome<()> {
-    let field = FieldSchema::decode(request.schema).map_err(Failure::invalid)?;
+    let field = FieldSchema::decode(request.schema).map_err(Failure::undecodable)?;
     let field_infos = vec![FieldInfo { field_schema: Some(field), ..Default::default() }];
     let added = AddRequest { field_infos, ..Default::default() };
     let name = Name::new(&request.db_name, &request.collection_name);

@@ -29,7 +29,7 @@ pub(super) struct Queries {
 impl Queries {
     /// Reads a `PlaceholderGroup`. The values share its bytes.
     pub(super) fn parse(field: &Field, group: Bytes) -> Outcome<Self> {
-        let group = PlaceholderGroup::decode(group).map_err(Failure::invalid)?;
+        let group = PlaceholderGroup::decode(group).map_err(Failure::undecodable)?;
         let [given] = <[_; 1]>::try_from(group.placeholders).map_err(|all| {
             Failure::invalid(format!(
                 "a search has one placeholder with its queries, not {}",

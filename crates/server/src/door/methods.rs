@@ -11,11 +11,11 @@ use tokio_stream::{Stream, StreamExt as _};
 use tonic::server::{Grpc, ServerStreamingService};
 use tonic::{Request, Response, Status, Streaming};
 use vicinal_api::{Sent, Untyped};
-use vicinal_gate::{Answer, Call, Rpc, Shape, Shapes, look};
+use vicinal_gate::{Answer, Call, Rpc, Shape, Shapes, look, too_deep};
 use vicinal_observe::Tag;
 use vicinal_service::{Answers, Boxed, Door, Handler, Service, offer_handlers};
 use vicinal_transport::status::status;
-use vicinal_types::{Phase, Result};
+use vicinal_types::{Error, Phase, Result};
 
 const HELD: &str = "tests hold the handlers against the gate's table and the descriptors";
 
@@ -166,14 +166,9 @@ impl ServerStreamingService<Bytes> for Errand {
 
 /// The answer to a message that cannot be decoded.
 fn undecodable(error: &prost::DecodeError) -> Status {
-    // prost tells the cause only in its text, behind the field of every level.
-    let text = error.to_string();
-    if text.ends_with("recursion limit reached") {
-        return status(&vicinal_types::Error::invalid(format!(
-            "the request is nested deeper than {} levels, the recursion limit of protobuf; put a chain of `and` or `or` into one node",
-            vicinal_types::limits::MESSAGE_DEPTH_MAX
-        )));
+    match too_deep(error) {
+        Some(reason) => status(&Error::invalid(reason)),
+        // gRPC prescribes this code.
+        None => Status::internal(error.to_string()),
     }
-    // gRPC prescribes this code.
-    Status::internal(text)
 }

@@ -101,7 +101,8 @@ async fn every_message_that_can_nest_is_refused_by_every_rpc_89() {
     assert!(nesting.len() > 50, "{} requests", nesting.len());
     for grown in nesting {
         let answer = call(&mut grpc, &grown.path, (grown.make)(BYTES)).await;
-        assert!(answer.contains(TOO_DEEP), "{} {}: {answer:.300}", grown.path, grown.name);
+        let is_clear = answer.contains("deeper than 100 levels") && answer.len() < 500;
+        assert!(is_clear, "{} {}: {answer:.300}", grown.path, grown.name);
     }
     let paths = BTreeSet::from_iter(all.iter().map(|grown| grown.path.as_str()));
     for path in paths {
@@ -230,11 +231,17 @@ fn deep_yaml_is_refused_with_a_message_89() {
     let file = folder.path().join("collection.yaml");
     let flow = "[".repeat(LEVELS) + &"]".repeat(LEVELS);
     let block = format!("\n      {}a", "- ".repeat(LEVELS));
-    for words in [flow, block, nested_in_strings(BYTES)] {
-        let text =
-            format!("name: d\ntexts:\n  - name: text\n    columns: t\n    stop_words: {words}\n");
+    let cases = [
+        (flow, "recursion limit"),
+        (block, "deeper than 64 levels"),
+        (nested_in_strings(BYTES), "no text"),
+    ];
+    for (words, reason) in cases {
+        let text = format!(
+            "collection: d\ntexts:\n  - name: text\n    columns: t\n    stop_words: {words}\n"
+        );
         write_file(&file, text);
         let error = small.server.fails(&["apply", "-f", file.to_str().expect("a path")]);
-        assert!(error.contains("collection.yaml") && error.len() < 1_000, "{error:.1000}");
+        assert!(error.contains(reason) && error.len() < 1_000, "{error:.1000}");
     }
 }
