@@ -23,10 +23,10 @@ compiling() {
     fi
 }
 
-# docs/benchmarks.md has the figures, under "Building and testing".
+# benches/builds.sh measures these minutes.
 case ${1:-} in
-    demo) echo "$(compiling '*/vicinal' 20) The demo then runs for less than a minute." ;;
-    test) echo "$(compiling 'debug/deps/e2e-*' 40) All tests then run for $(minutes 40)." ;;
-    build) echo "$(compiling release/vicinal 65)" ;;
+    demo) echo "$(compiling '*/vicinal' 25) The demo then runs for less than a minute." ;;
+    test) echo "$(compiling 'debug/deps/e2e-*' 62) All tests then run for $(minutes 50)." ;;
+    build) echo "$(compiling release/vicinal 80)" ;;
     *) echo 'name demo, test or build' >&2; exit 2 ;;
 esac
