@@ -208,6 +208,16 @@ def test_wrong_addresses_name_the_way_out(
             vicinal.connect(address, key="any").list()
 
 
+@pytest.mark.parametrize("cursor_bytes", [0, 1 << 20])
+def test_the_grpc_port_is_recognised_at_every_attempt(
+    db: vicinal.Database, cursor_bytes: int
+) -> None:
+    with vicinal.connect(grpc_address(db), retries=0) as wrong:
+        for _ in range(30):
+            with pytest.raises(vicinal.Error, match="needs the HTTP port"):
+                call(wrong, "History/Changes", cursor=bytes(cursor_bytes))
+
+
 def test_a_body_beyond_the_limit_is_refused_in_words(db: vicinal.Database) -> None:
     with pytest.raises(vicinal.ResourceExhausted, match=r"limits\.message_bytes"):
         call(db, "History/Changes", cursor=bytes(49 << 20))

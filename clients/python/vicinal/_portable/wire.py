@@ -19,6 +19,12 @@ _UNREAD_BYTES_MAX = 4 << 20
 _UNASKED_BYTES_MAX = 8 << 20
 _ASKING_S = 1.0
 
+# A request up to this size is written at once. A server that does not speak HTTP/1.1 closes the
+# connection after the first bytes. A second write would then fail, and lose what the server has said.
+_JOINED_BYTES_MAX = 64 << 10
+
+_NEEDS_HTTP_PORT = "this wheel needs the HTTP port, by default 7879, and https:// if that has TLS"
+
 
 class Wire(asyncio.Protocol):
     """Its methods raise `Failure`, and it must be closed then."""
@@ -68,16 +74,17 @@ class Wire(asyncio.Protocol):
         asks, event = len(body) > _UNASKED_BYTES_MAX, None
         if asks:
             lines.append(("expect", "100-continue"))
-        self._write(h11.Request(method="POST" if body else "GET", target=path, headers=lines))
+        head = h11.Request(method="POST" if body else "GET", target=path, headers=lines)
+        unsent: list[h11.Event] = [head, h11.Data(body), h11.EndOfMessage()]
         if asks:
+            self._write([unsent.pop(0)])
             try:
                 async with asyncio.timeout(_ASKING_S):
                     event = await self._event()
             except TimeoutError:
                 pass  # A proxy need not answer the question.
         if not isinstance(event, h11.Response):
-            self._write(h11.Data(body))
-            self._write(h11.EndOfMessage())
+            self._write(unsent)
         while not isinstance(event, h11.Response):
             event = await self._event()
         self.status = event.status_code
@@ -108,8 +115,12 @@ class Wire(asyncio.Protocol):
         parts[-1], _, self._rest = parts[-1].partition(b"\n")
         return parse(self._address, self.status, self.headers, b"".join(parts))
 
-    def _write(self, event: h11.Event) -> None:
-        for data in self._http.send_with_data_passthrough(event) or ():
+    def _write(self, events: list[h11.Event]) -> None:
+        encode = self._http.send_with_data_passthrough
+        parts = [data for event in events for data in encode(event) or ()]
+        if sum(map(len, parts)) <= _JOINED_BYTES_MAX:
+            parts = [b"".join(parts)]
+        for data in parts:
             if not self._transport.is_closing():
                 self._transport.write(memoryview(data))
 
@@ -137,13 +148,15 @@ class Wire(asyncio.Protocol):
         if not self.status and data.startswith((b"\0\0", b"\x15\3")):
             raise Failure(
                 "invalid_argument",
-                f"{self._address} does not speak HTTP/1.1, and may be the gRPC port; this wheel "
-                "needs the HTTP port, by default 7879, and https:// if that has TLS",
+                f"{self._address} does not speak HTTP/1.1, and may be the gRPC port; "
+                f"{_NEEDS_HTTP_PORT}",
             )
         return data
 
     def _broken(self, reason: str) -> Failure:
         if not self.status and self._address.startswith("https"):
             reason += " (the server may need another client certificate; its log says why)"
+        elif not self.status:
+            reason += f" (if that is its gRPC port, {_NEEDS_HTTP_PORT})"
         text = f"cannot reach the server at {self._address}: {reason}"
         return Failure("unavailable", text, may_be_applied=True)
