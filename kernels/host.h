@@ -43,7 +43,7 @@ struct Fiber {
     ucontext_t context;
     Place place;
     bool has_begun;
-    std::vector<unsigned char> stack;
+    unsigned char* stack;
     // 0 runs, 1 waits for its warp, 2 for its block, 3 has ended.
     int state;
     std::vector<std::vector<Copy>> copies;
@@ -135,7 +135,7 @@ static inline void take_turns(u32 threads, u32 order) {
     size_t at = 0;
     for (Fiber& fiber : running->fibers) {
         getcontext(&fiber.context);
-        fiber.context.uc_stack.ss_sp = fiber.stack.data();
+        fiber.context.uc_stack.ss_sp = fiber.stack;
         fiber.context.uc_stack.ss_size = STACK_BYTES + at++ % STACK_SHIFTS * STACK_SHIFT;
         fiber.context.uc_link = nullptr;
         fiber.state = 0;
@@ -155,7 +155,11 @@ static inline void launch(u32 grid_x, u32 grid_y, u32 threads, size_t shared_byt
     block.shared.resize(shared_bytes + 16);
     block.body = &body;
     block.grid_x = grid_x;
-    for (Fiber& fiber : block.fibers) fiber.stack.resize(STACK_BYTES + STACK_SHIFTS * STACK_SHIFT);
+    // The stacks outlive a launch: to map and clear them takes longer than most kernels.
+    static thread_local std::vector<unsigned char> stacks;
+    const size_t room = STACK_BYTES + STACK_SHIFTS * STACK_SHIFT;
+    if (stacks.size() < threads * room) stacks.resize(threads * room);
+    for (u32 at = 0; at < threads; at++) block.fibers[at].stack = stacks.data() + at * room;
     running = &block;
     u32 blocks = grid_x * grid_y;
     for (u32 turn = 0; turn < blocks; turn++) {

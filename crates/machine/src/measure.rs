@@ -22,6 +22,9 @@ use vicinal_types::{Cancel, Clock, Stopped};
 /// A measurement whose spread exceeds this fraction of its fastest repetition gets a note.
 const NOTED_SPREAD: f64 = 0.5;
 
+/// A clock stands still if it shows nothing of so much CPU time. Coarse clocks tick every 10 ms.
+const UNSEEN_NANOS_MAX: f64 = 50e6;
+
 /// The resources to measure.
 pub struct Setup<'a> {
     /// Where pages are read from.
@@ -60,6 +63,7 @@ pub enum MeasureError {
 pub fn measure(setup: &Setup<'_>, cancel: &Cancel) -> Result<Measured, MeasureError> {
     let machine = Machine::detect();
     let watch = Watch { clock: &*setup.clock, cancel };
+    check_clock(&watch)?;
     let started = setup.clock.now();
     let (mut spreads, mut notes) = (Vec::new(), Vec::new());
     let computed_before = computed_nanos();
@@ -98,6 +102,20 @@ pub fn working_bytes(machine: &Machine) -> u64 {
     const MIB: u64 = 1024 * 1024;
     let wanted = machine.last_cache_bytes.saturating_mul(4).clamp(64 * MIB, 256 * MIB);
     wanted.min((vicinal_exec::memory_limit() / 8).max(MIB))
+}
+
+/// Waits until the clock moves. If it never did, each measurement would be repeated thousands of
+/// times before it gave up.
+fn check_clock(watch: &Watch<'_>) -> Result<(), MeasureError> {
+    let started = watch.clock.now();
+    let computed_before = computed_nanos();
+    while watch.nanos_since(started) == 0.0 {
+        watch.cancel.check()?;
+        if computed_nanos() - computed_before > UNSEEN_NANOS_MAX {
+            return Err(MeasureError::Clock { what: "a busy wait" });
+        }
+    }
+    Ok(())
 }
 
 /// The CPU time of this thread.
