@@ -1,4 +1,7 @@
 //! Effort against recall, measured.
+//!
+//! Layered graphs are built on one thread. On two, the rows are inserted in another order each time,
+//! and the recall of graphs with so few links then differs by up to 0.2.
 
 use crate::data::{build, build_as, clustered, l2, mean_recall, pool, recall_curve, store};
 use vicinal_index::{Calibration, Index, IndexParams, Progress, calibrate};
@@ -11,7 +14,7 @@ fn the_curve_predicts_the_recall_of_other_queries() {
     let all = clustered(8_100, 16, 20, 6);
     let (base, queries) = all.split_at(8_000 * 16);
     let (vectors, queries) = (store(l2(16), base), store(l2(16), queries));
-    let index = build(&vectors, 6, 24, 2);
+    let index = build(&vectors, 6, 24, 1);
     let curve = recall_curve(&index, &vectors, 2, 200);
     assert!(curve.len() >= 3, "{curve:?}");
     assert!(curve.is_sorted_by(|a, b| a.0 < b.0), "{curve:?}");
@@ -33,7 +36,7 @@ fn the_curve_of_a_graph_that_keeps_all_vertices_promises_no_more() {
     let paged = HnswParams { m: 4, ef_construction: 16, seed: 42, codes: HnswCodes::Sq8 };
     let foreign = ForeignGraph { m: 4, ef_construction: 16 };
     for params in [IndexParams::HnswRs(foreign), IndexParams::Paged(paged)] {
-        let index = build_as(params, &vectors, 2);
+        let index = build_as(params, &vectors, 1);
         let curve = recall_curve(&index, &vectors, 2, 400);
         for point in curve.iter().take(4) {
             let real = mean_recall(&index, &vectors, &queries, 10, point.0 as usize, None);
@@ -127,7 +130,7 @@ fn every_index_is_measured_among_some_of_its_rows() {
         IndexParams::Paged(graph(HnswCodes::Sq8)),
         IndexParams::HnswRs(ForeignGraph { m: 4, ef_construction: 16 }),
     ] {
-        let index = build_as(params, &vectors, 2);
+        let index = build_as(params, &vectors, 1);
         let wish = Calibration { k: 10, among: Among::Strewn(50), queries: 300 };
         let curves = calibrate(&index, &vectors, &pool(2), &[wish], 7, &Cancel::never());
         let curves = curves.expect("not stopped");

@@ -16,10 +16,12 @@ vectors:
     index: { kind: HNSW, codes: none, objective: memory, m: 64 }
 ";
 
-/// More links take more memory and find no more here.
+/// More links take more memory and find no more here. The least rate is given, because the default is
+/// relative to the declared index, and a busy machine can halve either of two rates.
 const SETTINGS: &str = "\
 trials: 2
 min_recall: 0.9
+min_queries_per_s: 1
 queries: 100
 parameters: { m: [4, 6] }
 ";
