@@ -22,6 +22,8 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 # `make test` takes one in so many seeds of the simulations. CI takes all.
 ONE_IN ?= 5
+NEED_ONE_IN = @case '$(ONE_IN)' in '' | 0* | *[!0-9]*) \
+	echo 'ONE_IN is `$(ONE_IN)`; give 1 for all seeds, or 5 for a fifth of them' >&2; exit 2 ;; esac
 RUNNER := $(LINTED) python3 -B tests/run.py
 
 .DEFAULT_GOAL := help
@@ -36,8 +38,9 @@ help: ## Lists these commands
 deps: ## Installs what building needs (compilers, hwloc, udev, pkg-config, Python, the pinned Rust)
 	@deploy/install-deps.sh
 
-build: deps ## Builds an optimised binary, and again in minutes after an edit
+build: ## Builds an optimised binary, and again in minutes after an edit
 	@deploy/say-duration.sh build
+	@deploy/install-deps.sh
 	cargo build --release --workspace --bins --locked
 	@echo 'built: $(VICINAL)'
 
@@ -48,8 +51,10 @@ dist: deps ## Builds the binary that is shipped, with link-time optimisation
 program: deps ## Builds the binary and the Python module as the tests use them
 	$(BUILD) --lib --bins
 
-check: deps ## Checks format, the tree's rules, links and all Python, without compiling the program
-	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync check-format check-tidy lint-python docs
+check: ## Checks format, the tree's rules, links and all Python, without compiling the program
+	@deploy/say-duration.sh check
+	@deploy/install-deps.sh
+	@$(MAKE) --no-print-directory --jobs=2 --keep-going check-format check-tidy lint-python docs
 
 check-format:
 	cargo fmt --all --check
@@ -57,12 +62,15 @@ check-format:
 check-tidy:
 	$(TESTS) --workspace --test tidy -- --quiet
 
-test: deps ## Checks format and lints, runs all tests; ONE_IN=1 takes all seeds of the simulations
+test: ## Checks format and lints, runs all tests; ONE_IN=1 takes all seeds of the simulations
+	$(NEED_ONE_IN)
 	@deploy/say-duration.sh test
+	@deploy/install-deps.sh
 	cargo fmt --all --check
 	VICINAL_SEEDS_ONE_IN=$(ONE_IN) $(RUNNER)
 
 test-changed: deps ## The same without the test programs that have passed with the same inputs
+	$(NEED_ONE_IN)
 	cargo fmt --all --check
 	VICINAL_SEEDS_ONE_IN=$(ONE_IN) $(RUNNER) --changed
 
@@ -76,6 +84,8 @@ SELECTED = $(if $(filter lib,$(PROGRAM)),$(UNITS),--workspace $(addprefix --test
 
 t: ## Builds and runs one test program: CRATE=engine TEST=name, PROGRAM=lib for unit tests
 	@[ -n '$(CRATE)' ] || { echo 'name a crate: make t CRATE=engine TEST=name' >&2; exit 2; }
+	@[ -d 'crates/$(CRATE)' ] || [ -d 'tests/$(CRATE:-tests=)' ] || [ '$(CRATE)' = tests ] || \
+		{ echo 'there is no crate $(CRATE); crates/ has $(notdir $(wildcard crates/*))' >&2; exit 2; }
 	$(TESTS) $(SELECTED) --no-fail-fast -- $(TEST)
 
 test-build: deps ## Compiles and lints all tests without running them; a warning is an error
@@ -146,8 +156,9 @@ tier-demo: demo ## Loads a far collection, searches it from the store, L2 and L1
 
 # The demo takes the build that is there: the optimised one, or that of the tests. Otherwise it makes
 # the one that compiles soonest.
-demo: deps ## Starts a server, loads real data, searches it, cleans up
+demo: ## Starts a server, loads real data, searches it, cleans up
 	@deploy/say-duration.sh demo
+	@deploy/install-deps.sh
 ifneq ($(wildcard $(VICINAL)),)
 	cargo build --release --workspace --bins --locked
 	$(VICINAL) demo $(DEMO_FLAGS)

@@ -14,6 +14,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 asked=${1:-6405cc98}
+[[ $asked != -* ]] || { echo 'usage: benches/baseline.sh [COMMIT]' >&2; exit 2; }
 commit=$(git rev-parse --quiet --verify "$asked^{commit}") || {
     echo "baseline: this repository has no commit $asked; a shallow clone needs: git fetch --unshallow" >&2
     exit 1
@@ -21,7 +22,7 @@ commit=$(git rev-parse --quiet --verify "$asked^{commit}") || {
 home=${XDG_CACHE_HOME:-$HOME/.cache}/vicinal-releases/${commit:0:12}-$(uname -m)
 mkdir -p "$home"
 exec 9>"$home/lock"
-flock 9 # a second run waits
+flock --nonblock 9 || { echo "baseline: waiting for another run, which uses $home" >&2; flock 9; }
 
 if [[ ! -x $home/vicinal ]]; then
     echo "baseline: building ${commit:0:8} in $home" >&2

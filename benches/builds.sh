@@ -10,6 +10,11 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 (($# >= 2)) || { echo 'give a commit and targets: benches/builds.sh HEAD demo test' >&2; exit 2; }
+git rev-parse --quiet --verify "$1^{commit}" >/dev/null || { echo "builds: this repository has no commit $1" >&2; exit 2; }
+makefile=$(git show "$1:Makefile")
+for target in "${@:2}"; do
+    [[ $makefile == *$'\n'"$target:"* ]] || { echo "builds: the Makefile of $1 has no target $target" >&2; exit 2; }
+done
 
 scratch=$(mktemp -d "${SCRATCH:-${TMPDIR:-/var/tmp}}/vicinal-builds.XXXXXXXX")
 trap 'rm -rf "$scratch"' EXIT

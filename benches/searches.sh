@@ -14,7 +14,8 @@ source benches/stage.sh
 source benches/nodes.sh
 
 old=${OLD:-}
-[[ -x $old ]] || fail 'set OLD to the program to compare with, such as that of benches/baseline.sh'
+[[ -n $old ]] || fail 'set OLD to the program to compare with, such as that of benches/baseline.sh'
+[[ -x $old ]] || fail "OLD is $old, which is no program"
 set_stage wordnet384.base.f16.npy
 words=$datasets/wordnet384
 need_files "$words".{base.f16.npy,query.f16.npy,rows.parquet}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Says how long a command of the Makefile will take on this machine.
 #
-#   deploy/say-duration.sh demo|test|build
+#   deploy/say-duration.sh demo|check|test|build
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 target=${CARGO_TARGET_DIR:-target}
@@ -25,8 +25,9 @@ compiling() {
 
 # benches/builds.sh measures these minutes.
 case ${1:-} in
-    demo) echo "$(compiling '*/vicinal' 25) The demo then runs for less than a minute." ;;
-    test) echo "$(compiling 'debug/deps/e2e-*' 62) All tests then run for $(minutes 50)." ;;
+    demo) echo "$(compiling '*/vicinal' 21) The demo then runs for less than a minute." ;;
+    check) [[ -d $target/python ]] || echo 'The first check installs its tools, which takes about five minutes.' ;;
+    test) echo "$(compiling 'debug/deps/e2e-*' 53) All tests then run for $(minutes 46)." ;;
     build) echo "$(compiling release/vicinal 80)" ;;
-    *) echo 'name demo, test or build' >&2; exit 2 ;;
+    *) echo 'name demo, check, test or build' >&2; exit 2 ;;
 esac

@@ -7,11 +7,18 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 tree=$PWD
+status=0
 
 # within FOLDER ENVIRONMENT COMMAND...: runs a program of an environment, which also keeps its caches.
+# If that fails, its output is printed in one piece and with paths from the root, and the checks go on.
 within() {
-    printf '%s: %s\n' "$1" "$3"
-    (cd "$1" && PYTHONPYCACHEPREFIX=$2/bytecode MYPY_CACHE_DIR=$2/mypy "$2/bin/$3" "${@:4}")
+    local said
+    if said=$(cd "$1" && PYTHONPYCACHEPREFIX=$2/bytecode MYPY_CACHE_DIR=$2/mypy "$2/bin/$3" "${@:4}" 2>&1); then
+        printf '%s passes in %s\n' "$3" "$1"
+    else
+        printf 'FAILED %s in %s\n%s\n' "$3" "$1" "${said//"$tree/"/}"
+        status=1
+    fi
 }
 
 plain() {
@@ -27,22 +34,23 @@ plain() {
 client() {
     local tools
     tools=$(deploy/python-env.sh python-tests "$tree/clients/python/requirements.txt")
-    within clients/python "$tools" mypy
+    within clients/python "$tools" mypy --show-absolute-path
     PYRIGHT_PYTHON_IGNORE_WARNINGS=1 within clients/python "$tools" pyright --pythonpath "$tools/bin/python"
 }
 
 tests_with_libraries() {
     local tools
     tools=$(deploy/python-env.sh python-http "$tree/tests/http/requirements.txt")
-    within tests/http "$tools" mypy --strict "$tree"/tests/http/*.py
+    within tests/http "$tools" mypy --strict --show-absolute-path "$tree"/tests/http/*.py
     tools=$(deploy/python-env.sh python-milvus-3.0 "$tree/tests/milvus/requirements-3.0.txt" --no-deps)
-    within tests/milvus "$tools" mypy --strict "$tree"/tests/milvus/*.py
+    within tests/milvus "$tools" mypy --strict --show-absolute-path "$tree"/tests/milvus/*.py
     tools=$(deploy/python-env.sh python-moving "$tree/tests/moving/requirements.txt")
-    within tests/moving "$tools" mypy --strict "$tree"/tests/moving/*.py "$tree/benches/postgres.py"
+    within tests/moving "$tools" mypy --strict --show-absolute-path "$tree"/tests/moving/*.py "$tree/benches/postgres.py"
 }
 
 plain
-client &
+(client; exit "$status") &
 trap 'wait' EXIT
 tests_with_libraries
-wait $!
+wait $! || status=1
+exit "$status"
