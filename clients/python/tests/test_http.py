@@ -208,13 +208,16 @@ def test_wrong_addresses_name_the_way_out(
             vicinal.connect(address, key="any").list()
 
 
-@pytest.mark.parametrize("cursor_bytes", [0, 1 << 20])
+@pytest.mark.parametrize(
+    ("cursor_bytes", "said"),
+    [(0, "does not speak HTTP/1.1.*needs the HTTP port"), (1 << 20, "needs the HTTP port")],
+)
 def test_the_grpc_port_is_recognised_at_every_attempt(
-    db: vicinal.Database, cursor_bytes: int
+    db: vicinal.Database, cursor_bytes: int, said: str
 ) -> None:
     with vicinal.connect(grpc_address(db), retries=0) as wrong:
         for _ in range(30):
-            with pytest.raises(vicinal.Error, match="needs the HTTP port"):
+            with pytest.raises(vicinal.Error, match=said):
                 call(wrong, "History/Changes", cursor=bytes(cursor_bytes))
 
 
