@@ -1,6 +1,7 @@
 // Runs the flows: node run.js PROGRAM [WORDS]. The flows of one file share its servers, in order.
 
 import assert from "node:assert/strict";
+import { downloadChecks } from "./downloads.js";
 import { checks } from "./files.js";
 import * as access from "./flows/access.js";
 import * as cluster from "./flows/cluster.js";
@@ -59,7 +60,7 @@ async function runFile(file, tab) {
   await Promise.all(servers.map((server) => server.kill()));
 }
 
-for (const [claim, check] of Object.entries(checks).filter(([claim]) => `files: ${claim}`.includes(wanted))) {
+for (const [claim, check] of Object.entries({ ...checks, ...downloadChecks }).filter(([claim]) => `files: ${claim}`.includes(wanted))) {
   try {
     await check();
     passed += 1;

@@ -1,8 +1,10 @@
 //! `vicinal export`.
 
 mod destination;
+mod formulas;
 mod shown;
 mod text_file;
+mod workbook;
 
 pub(crate) use shown::Shown;
 pub(crate) use text_file::write_object;
@@ -11,7 +13,7 @@ use destination::{Destination, Existing};
 use serde_json::json;
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
-use text_file::{Syntax, TextFile};
+use text_file::{Contents, Syntax, TextFile};
 use vicinal_client::proto::ReadOptions;
 use vicinal_client::{Export, Rows};
 use vicinal_files::ParquetWriter;
@@ -22,6 +24,7 @@ use vicinal_terminal::filter::FilterArgs;
 use vicinal_terminal::flags::ReplicaArgs;
 use vicinal_terminal::output;
 use vicinal_terminal::tenant::KeyArgs;
+use workbook::Workbook;
 
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
@@ -29,6 +32,7 @@ Examples:
   vicinal export -c words words.parquet         rows and declaration in one file
   vicinal export -c words words.csv --declaration words.yaml
   vicinal export -c words few.jsonl --filter 'relations >= 10'
+  vicinal export -c words words.xlsx            for a spreadsheet
   vicinal export -c words - --format csv        to standard output";
 
 /// The arguments of `vicinal export`.
@@ -37,7 +41,7 @@ pub struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The file to write: .parquet, .csv or .jsonl. `-` is standard output.
+    /// The file to write: .parquet, .csv, .jsonl or .xlsx. `-` is standard output.
     file: PathBuf,
 
     /// The format, if the file's ending does not say it.
@@ -57,6 +61,10 @@ pub struct Args {
 
     #[command(flatten)]
     filter: FilterArgs,
+
+    /// Columns that are not written. Not for Parquet.
+    #[arg(long, value_name = "COLUMNS", value_delimiter = ',', conflicts_with = "declaration")]
+    leave_out: Vec<String>,
 
     /// Replace files that exist.
     #[arg(long)]
@@ -81,6 +89,7 @@ enum Format {
     #[value(alias = "ndjson")]
     Jsonl,
     SpreadsheetCsv,
+    Xlsx,
 }
 
 /// Runs the command.
@@ -105,11 +114,17 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             "the export goes to standard output; leave out --json, or name a file",
         ));
     }
-    let rows = Destination::open(&args.file, existing)?;
-    if format == Format::Parquet && rows.is_terminal() {
+    if format == Format::Parquet && !args.leave_out.is_empty() {
         return Err(Failure::new(
-            "Parquet is not written to a terminal; name a file, or use a pipe",
+            "a Parquet file has all columns of its declaration; choose another format for --leave-out",
         ));
+    }
+    let rows = Destination::open(&args.file, existing)?;
+    if matches!(format, Format::Parquet | Format::Xlsx) && rows.is_terminal() {
+        let kind = if format == Format::Parquet { "Parquet" } else { "a workbook" };
+        return Err(Failure::new(format!(
+            "{kind} is not written to a terminal; name a file, or use a pipe"
+        )));
     }
     let declaration =
         args.declaration.as_deref().map(|path| Destination::open(path, existing)).transpose()?;
@@ -131,9 +146,10 @@ fn format_of(path: &Path) -> Result<Format, Failure> {
         Some("parquet" | "pq") => Ok(Format::Parquet),
         Some("csv") => Ok(Format::Csv),
         Some("jsonl" | "ndjson") => Ok(Format::Jsonl),
+        Some("xlsx") => Ok(Format::Xlsx),
         _ => Err(Failure::file(
             path,
-            "the name does not say the format; end it with .parquet, .csv or .jsonl, or give --format",
+            "the name does not say the format; end it with .parquet, .csv, .jsonl or .xlsx, or give --format",
         )),
     }
 }
@@ -149,33 +165,34 @@ async fn export(
     let filter = args.filter.within(args.key.ask(&collection).await?.as_ref())?;
     let mut export = collection.export_with(filter, options).await?;
     let yaml = printing::yaml(&export)?;
+    let names = written_columns(&export, &args.leave_out)?;
     let failed = |error| write_failure(&args.file, &error);
     let syntax = match format {
-        Format::Parquet => None,
+        Format::Parquet | Format::Xlsx => None,
         Format::Csv => Some(Syntax::Csv),
         Format::SpreadsheetCsv => Some(Syntax::SpreadsheetCsv),
         Format::Jsonl => Some(Syntax::JsonLines),
     };
     if let Some(syntax) = syntax {
         let is_terminal = rows.is_terminal();
-        let mut file =
-            TextFile::new(Shown::new(rows.file(), is_terminal), &export, syntax).map_err(failed)?;
+        let out = Shown::new(rows.file(), is_terminal);
+        let mut file = TextFile::new(out, &export, Contents { syntax, names }).map_err(failed)?;
         copy(&mut export, |page| file.write(page).map_err(failed)).await?;
         let formula_count = file.finish().map_err(failed)?;
         if formula_count > 0 && syntax == Syntax::Csv {
             output::note(format_args!(
-                "a spreadsheet could run {} of the texts as formulas; use --format spreadsheet-csv to open the file in one",
+                "a spreadsheet could run {} of the texts as formulas; use --format spreadsheet-csv or xlsx to open the file in one",
                 output::count(formula_count)
             ));
         }
+    } else if format == Format::Xlsx {
+        let mut file = Workbook::new(rows.file(), names, export.row_count()).map_err(failed)?;
+        copy(&mut export, |page| file.write(page).map_err(failed)).await?;
+        file.finish().map_err(failed)?;
     } else {
-        let mut file = ParquetWriter::new(
-            rows.file(),
-            export.spec(),
-            (export.sparse(), export.multi()),
-            &yaml,
-        )
-        .map_err(failed)?;
+        let lists = (export.sparse(), export.multi());
+        let mut file =
+            ParquetWriter::new(rows.file(), export.spec(), lists, &yaml).map_err(failed)?;
         copy(&mut export, |page| file.write(page).map_err(failed)).await?;
         file.finish().map_err(failed)?;
     }
@@ -191,6 +208,19 @@ async fn export(
         replace_file(path, &export.cursor()?)?;
     }
     print_summary(args, &export)
+}
+
+/// The names of the columns after the id.
+fn written_columns(export: &Export, left_out: &[String]) -> Result<Vec<String>, Failure> {
+    let declaration = export.declaration();
+    let names = declaration.column_names();
+    if let Some(unknown) = left_out.iter().find(|name| !names.contains(&name.as_str())) {
+        return Err(Failure::new(format!(
+            "there is no column `{unknown}` to leave out; choose from {}",
+            names.join(", ")
+        )));
+    }
+    Ok(names.into_iter().map(String::from).filter(|name| !left_out.contains(name)).collect())
 }
 
 async fn copy(

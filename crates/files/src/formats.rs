@@ -9,6 +9,7 @@ mod table;
 mod words;
 
 pub(crate) use arrow::DECLARATION;
+pub use json::DOCUMENT_COLON;
 pub use table::{Declared, Field, Header, Opener, Table, VectorForm};
 
 use crate::error::{FileError, Result};

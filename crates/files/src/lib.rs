@@ -12,7 +12,7 @@
 //!
 //! The rows of a running database take the same steps, as a [`Table`] of [`Source::of_database`].
 //!
-//! [`ParquetWriter`] goes the other way, for exports.
+//! [`ParquetWriter`] and [`XlsxWriter`] go the other way, for exports.
 //!
 //! No step holds a whole file in memory. Nothing here prints or talks to a server.
 
@@ -34,10 +34,11 @@ mod matrix;
 mod parquet_writer;
 mod reader;
 mod repeats;
+mod xlsx_writer;
 
 pub use documents::{Document, Folder, read_text};
 pub use error::{BadRow, FileError, Place};
-pub use formats::{Declared, Field, Header, Opener, Table, VectorForm};
+pub use formats::{DOCUMENT_COLON, Declared, Field, Header, Opener, Table, VectorForm};
 pub use input::text::TextRow;
 pub use layout::{
     Choices, EmbedChoice, EmbeddedColumn, IdSource, KeySource, Layout, MultiColumn, Purpose,
@@ -53,3 +54,4 @@ pub use values::cell::Cell;
 pub use values::packed::NumberType;
 pub use values::{parse_multi, parse_sparse, parse_value, parse_vector, scalars};
 pub use vicinal_filter::DateOrder;
+pub use xlsx_writer::{SheetCell, XlsxWriter};

@@ -88,7 +88,7 @@ enum Command {
     #[command(after_help = inspect::EXAMPLES)]
     Inspect(inspect::Args),
 
-    /// Write a collection to a Parquet, CSV or JSON Lines file, as it is at one moment.
+    /// Write a collection to Parquet, CSV, JSON Lines or Excel, as it is at one moment.
     #[command(after_help = export::EXAMPLES)]
     Export(export::Args),
 

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { sheetOf } from "../downloads.js";
 import { Server, until } from "../servers.js";
 
 /** @typedef {import("../visit.js").Visit} Visit */
@@ -40,7 +41,8 @@ async function download(visit, format) {
   await visit.click("Download");
   await visit.fill({ Format: format });
   const [file] = await Promise.all([visit.page.waitForEvent("download"), visit.confirm("Download")]);
-  return readFileSync(await file.path(), "utf8");
+  const bytes = readFileSync(await file.path());
+  return file.suggestedFilename().endsWith(".xlsx") ? sheetOf(bytes) : bytes.toString();
 }
 
 /** @param {Visit} visit */
@@ -92,6 +94,7 @@ export const flows = {
     await visit.page.reload();
     assert.equal(await visit.page.locator(".about a").getAttribute("href"), `${site.origin}/buy/4`);
     assert.match(await download(visit, "sheet"), /^\ufeff"id","score","Title","Brand","Price","Stock","Product_URL"\r\n"A-4",[\d.]+,"'=Wool rug","Weft",,4,"http/);
+    assert.match(await download(visit, "xlsx"), /<c r="B2"><v>[\d.]+<.*>=Wool rug<\/t>.*<c r="F2" s="2"><v>4</);
   },
 
   async "a snapshot brings back the rows that a click, a filter and a selection have deleted"(visit, server) {
@@ -201,6 +204,7 @@ export const flows = {
     await visit.confirm("Close");
     assert.equal((await server.ask("parts/count", { filter: "weight = 1250" })).count, 5200);
     assert.equal(new Set((await download(visit, "csv")).match(/^.*,1250,9007199254740993/gm)).size, 5200);
+    assert.equal((await download(visit, "xlsx")).match(/<v>1250<\/v><\/c><c [^>]+><is><t [^>]+>9007199254740993</g)?.length, 5200);
     await visit.open("playground", { c: "parts", id: "[1]", k: "1" });
     await visit.sees("Row [1]", ".hits");
   },

@@ -3,20 +3,26 @@
 //! CSV follows Postgres: an empty field is null, and `""` is the empty text. The crate `csv`
 //! cannot choose quotes field by field, so the fields are written here.
 
+use super::formulas::disarmed;
 use serde::Serialize;
 use std::io::{self, BufWriter, Write};
-use vicinal_client::{ElementType, Export, Ids, Rows, Value};
+use vicinal_client::{ElementType, Export, Ids, Rows, Value, proto};
+use vicinal_files::DOCUMENT_COLON;
 use vicinal_filter::print_timestamp;
-
-/// A spreadsheet may run a field as a formula if it begins with one of these.
-const FORMULA_STARTS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Syntax {
     Csv,
-    /// CSV with a byte order mark, and an apostrophe before each text that looks like a formula.
+    /// CSV with a byte order mark, and an apostrophe wherever a formula could begin.
     SpreadsheetCsv,
     JsonLines,
+}
+
+/// What a text file is to hold.
+pub(super) struct Contents {
+    pub(super) syntax: Syntax,
+    /// The columns after the id.
+    pub(super) names: Vec<String>,
 }
 
 /// A text file that is being written.
@@ -25,29 +31,36 @@ pub(super) struct TextFile<W: Write> {
     syntax: Syntax,
     /// The columns after the id. Their names never need escaping.
     names: Vec<String>,
+    /// The columns of the type json.
+    documents: Vec<String>,
     formula_count: u64,
 }
 
 impl<W: Write> TextFile<W> {
-    pub(super) fn new(out: W, export: &Export, syntax: Syntax) -> io::Result<Self> {
-        let names =
-            Vec::from_iter(export.declaration().column_names().into_iter().map(String::from));
+    pub(super) fn new(out: W, export: &Export, contents: Contents) -> io::Result<Self> {
+        let Contents { syntax, names } = contents;
+        let columns = export.spec().columns.iter();
+        let documents = columns
+            .filter(|column| column.r#type() == proto::ScalarType::Json)
+            .map(|column| column.name.clone())
+            .collect();
+        let heading = names.iter().fold("id".to_owned(), |line, name| line + "," + name.as_str());
         let mut out = BufWriter::with_capacity(1 << 20, out);
         match syntax {
-            Syntax::Csv => writeln!(out, "id,{}", names.join(","))?,
-            Syntax::SpreadsheetCsv => writeln!(out, "\u{feff}id,{}", names.join(","))?,
+            Syntax::Csv => writeln!(out, "{heading}")?,
+            Syntax::SpreadsheetCsv => writeln!(out, "\u{feff}{heading}")?,
             Syntax::JsonLines => {}
         }
-        Ok(Self { out, syntax, names, formula_count: 0 })
+        Ok(Self { out, syntax, names, documents, formula_count: 0 })
     }
 
     pub(super) fn write(&mut self, rows: &Rows) -> io::Result<()> {
         let mut document = String::new();
         for row in 0..rows.len() {
             if self.syntax == Syntax::JsonLines {
-                write_object(&mut self.out, rows, row, &self.names)?;
+                self.write_marked_object(rows, row)?;
             } else {
-                self.write_field(&id_of(rows, row))?;
+                self.write_id(&id_of(rows, row))?;
                 for at in 0..self.names.len() {
                     self.out.write_all(b",")?;
                     self.write_field(&value_of(rows, row, &self.names[at], &mut document)?)?;
@@ -64,15 +77,33 @@ impl<W: Write> TextFile<W> {
         Ok(self.formula_count)
     }
 
+    /// Writes a row as JSON, so that an import knows its JSON columns.
+    fn write_marked_object(&mut self, rows: &Rows, row: usize) -> io::Result<()> {
+        self.out.write_all(b"{\"id\":")?;
+        write_json(&mut self.out, &id_of(rows, row))?;
+        for name in &self.names {
+            let colon = if self.documents.contains(name) { DOCUMENT_COLON } else { ":" };
+            write!(self.out, ",\"{name}\"{colon}")?;
+            write_json(&mut self.out, &value_of(rows, row, name, &mut String::new())?)?;
+        }
+        self.out.write_all(b"}")
+    }
+
+    fn write_id(&mut self, id: &Value<'_>) -> io::Result<()> {
+        // To a reader that does not cut at commas, the minus would make a formula of the line.
+        if self.syntax == Syntax::SpreadsheetCsv && matches!(id, Value::Int(..0)) {
+            self.write_quoted(&json_text(id)?)
+        } else {
+            self.write_field(id)
+        }
+    }
+
     fn write_field(&mut self, value: &Value<'_>) -> io::Result<()> {
         match value {
             Value::Null => Ok(()),
             Value::Text(text) | Value::Json(text) => self.write_quoted(text),
-            Value::Vector(_) | Value::Array(_) => {
-                let mut list = Vec::new();
-                write_json(&mut list, value)?;
-                self.write_quoted(str::from_utf8(&list).expect("JSON is UTF-8"))
-            }
+            Value::Vector(_) => write!(self.out, "\"{}\"", json_text(value)?),
+            Value::Array(_) => self.write_quoted(&json_text(value)?),
             Value::Bool(_)
             | Value::Int(_)
             | Value::Float32(_)
@@ -82,10 +113,10 @@ impl<W: Write> TextFile<W> {
     }
 
     fn write_quoted(&mut self, text: &str) -> io::Result<()> {
-        let is_formula = text.trim_start_matches(' ').starts_with(FORMULA_STARTS);
-        self.formula_count += u64::from(is_formula);
-        let guard = if is_formula && self.syntax == Syntax::SpreadsheetCsv { "'" } else { "" };
-        write!(self.out, "\"{guard}{}\"", text.replace('"', "\"\""))
+        let safe = disarmed(text);
+        self.formula_count += u64::from(safe.len() > text.len());
+        let text = if self.syntax == Syntax::SpreadsheetCsv { &*safe } else { text };
+        write!(self.out, "\"{}\"", text.replace('"', "\"\""))
     }
 }
 
@@ -105,7 +136,7 @@ pub(crate) fn write_object(
     out.write_all(b"}")
 }
 
-fn id_of(rows: &Rows, row: usize) -> Value<'_> {
+pub(super) fn id_of(rows: &Rows, row: usize) -> Value<'_> {
     match rows.ids() {
         Ids::Int(ids) => Value::Int(ids[row]),
         Ids::Str(ids) => Value::Text(&ids[row]),
@@ -114,7 +145,7 @@ fn id_of(rows: &Rows, row: usize) -> Value<'_> {
 
 /// The value of a row. Vectors of bytes become whole numbers, and binary vectors their bytes.
 /// A sparse vector becomes JSON, which `document` holds.
-fn value_of<'a>(
+pub(super) fn value_of<'a>(
     rows: &'a Rows,
     row: usize,
     name: &str,
@@ -146,6 +177,16 @@ fn value_of<'a>(
         .ok_or_else(|| io::Error::other(format!("the server sent no column `{name}`")))
 }
 
+pub(super) fn json_text(value: &Value<'_>) -> io::Result<String> {
+    let mut text = Vec::new();
+    write_json(&mut text, value)?;
+    Ok(String::from_utf8(text).expect("JSON is UTF-8"))
+}
+
+pub(super) fn timestamp_text(micros: i64) -> String {
+    print_timestamp(micros).unwrap_or_else(|| format!("timestamp({micros})"))
+}
+
 /// Floats get the fewest digits that give the same bits again.
 fn write_json(out: &mut impl Write, value: &Value<'_>) -> io::Result<()> {
     match value {
@@ -155,10 +196,7 @@ fn write_json(out: &mut impl Write, value: &Value<'_>) -> io::Result<()> {
         Value::Float32(value) => serialize(out, value),
         Value::Float(value) => serialize(out, value),
         Value::Vector(values) => serialize(out, values),
-        Value::Timestamp(micros) => match print_timestamp(*micros) {
-            Some(text) => serialize(out, &text),
-            None => write!(out, "\"timestamp({micros})\""),
-        },
+        Value::Timestamp(micros) => serialize(out, &timestamp_text(*micros)),
         Value::Json(text) if can_be_embedded(text) => out.write_all(text.as_bytes()),
         Value::Text(text) | Value::Json(text) => serialize(out, text),
         Value::Array(items) => {

@@ -1,12 +1,14 @@
 //! JSON and JSON Lines, also as vector databases and embedding services write them.
 
 mod cursor;
+mod exported;
 mod holder;
 mod joining;
 mod keys;
 mod shape;
 mod syntax;
 
+pub use exported::DOCUMENT_COLON;
 pub(super) use shape::{Shape, begins};
 
 use super::table::{Header, Table};

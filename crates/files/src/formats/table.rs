@@ -58,6 +58,8 @@ pub struct Field {
     pub element: Option<ElementType>,
     /// Whether a row may lack a value.
     pub is_nullable: bool,
+    /// Whether our own export marks it as a JSON column. No guess then takes it for vectors.
+    pub is_document: bool,
     /// The name of its type, if values of that type cannot be read.
     pub foreign_type: Option<String>,
     /// Set if a database declares it as vectors.
@@ -99,6 +101,7 @@ impl Field {
             scalar: None,
             element: None,
             is_nullable: true,
+            is_document: false,
             foreign_type: None,
             vectors: None,
         }

@@ -119,6 +119,7 @@ fn guess(draft: &Draft<'_>) -> Vec<Candidate> {
     }
     let is_open = |at: &usize| {
         let is_spoken_for = draft.types.contains_key(at)
+            || draft.column(*at).field.is_document
             || draft.id_column == Some(*at)
             || draft.is_declared(draft.name(*at));
         draft.column(*at).side == Side::Main && !is_spoken_for
@@ -197,6 +198,7 @@ fn faulty<'a>(draft: &'a Draft<'_>) -> Option<&'a Column> {
         let is_list =
             column.profile.examples.text.as_ref().is_none_or(|text| text.starts_with("`["));
         suggests_vectors(&column.field.name)
+            && !column.field.is_document
             && is_list
             && column.profile.values.of(&crate::profile::NUMBERS) == 0
     })

@@ -76,6 +76,7 @@ impl Column {
         let Some((len, share)) = self.profile.usual_multi_length() else { return false };
         let is_long = len >= LONG_DIM_MIN && self.profile.has_multi_floats;
         self.side == Side::Main
+            && !self.field.is_document
             && share >= 0.5
             && (is_long || len > 2 && suggests_vectors(&self.field.name))
     }
@@ -87,6 +88,7 @@ impl Column {
             && !self.profile.has_rare_vectors
             && !self.profile.items.are_all(&[Kind::Int, Kind::Text]);
         self.side == Side::Main
+            && !self.field.is_document
             && (suggests_vectors(&self.field.name) && share >= 0.5
                 || len >= LONG_DIM_MIN && share >= 0.8 && may_be_floats)
     }
@@ -116,6 +118,7 @@ impl Columns {
         if rename.is_some() && !old_names.contains(&field.name) {
             old_names.push(field.name.clone());
         }
+        known.is_document &= field.is_document;
         known.is_nullable |= field.is_nullable;
         known.scalar = known.scalar.filter(|scalar| Some(*scalar) == field.scalar);
         if known.element != field.element {

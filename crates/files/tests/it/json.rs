@@ -82,6 +82,34 @@ fn values_keep_their_types_and_documents_their_text() {
 }
 
 #[test]
+fn issue_90_json_columns_of_our_export_stay_whole() {
+    let chunks = r#"[{"embedding":[1,2]},{"embedding":[3,4]}]"#;
+    for name in ["fields", "payload", "properties", "entity", "embedded", "meta"] {
+        for value in [r#"{"a":1}"#, r#"{"vector":[1,2,3]}"#, r#"["a"]"#, "[1,2,3]", chunks, "null"]
+        {
+            let row = |id: i64| format!("{{\"id\":{id},\"{name}\" :{value},\"v\":[0.5,1]}}\n");
+            assert_eq!(text(row(1)).column(name), format!("json: {value}"), "{name}");
+            let outcome = text(row(1) + &row(2));
+            assert_eq!(outcome.column(name), format!("json: {value}|{value}"), "{name}");
+            assert_eq!(outcome.layout.scalars.len(), 1, "{outcome:?}");
+        }
+    }
+}
+
+#[test]
+fn rows_of_other_programs_are_taken_out_of_fields() {
+    for row in [
+        r#"{"id":"id:shop:item::1","fields":{"title":"lamp","embedding":[1,2]}}"#,
+        r#"{"id":1,"fields":{"title":"lamp"},"vector":[1,2]}"#,
+        r#"{"id" : 1,"fields" : {"title" : "lamp"},"vector" : [1,2]}"#,
+        r#"{"id" :1,"fields" :{"title" :"lamp"},"vector" :[1,2]}"#,
+        r#"{"id": 1, "fields" :{"title": "lamp"}, "vector": [1, 2]}"#,
+    ] {
+        assert_eq!(text(row).column("title"), "string: lamp", "{row}");
+    }
+}
+
+#[test]
 fn broken_json_is_named_with_its_line() {
     let outcome = text(document("A\n{\"id\": 8, \"embedding\": [1,\nB", ROW));
     assert_eq!(outcome.ids(), "7 9");

@@ -1,7 +1,6 @@
 // Rows as a file. Values are spelled as in the files of `vicinal export`.
 
 import { counted } from "../lib/format.js";
-import { compact, JsonText, stringify } from "../lib/json.js";
 import { html } from "../lib/view.js";
 import { Check, Choice } from "./basics.js";
 import { announce, ask } from "./dialog.js";
@@ -16,21 +15,12 @@ import { announce, ask } from "./dialog.js";
  * @property {string[]} [others] the columns that the user may add
  */
 
-const FORMATS = [["sheet", "CSV for a spreadsheet: an apostrophe disarms formulas"], ["csv", "CSV with exact values"], ["jsonl", "JSON Lines"]];
-
-/** Answers have 64-bit integers as texts, and documents may have line ends. @param {unknown} value @param {string} [type] */
-function exact(value, type) {
-  if (value instanceof JsonText) return new JsonText(compact(value.text));
-  return value && type?.includes("int64") ? new JsonText(stringify(value).replaceAll('"', "")) : (value ?? null);
-}
-
-/** @param {unknown} value @param {string} format */
-function field(value, format) {
-  if (value === null) return "";
-  const text = typeof value === "string" ? value : stringify(value);
-  if (typeof value !== "string" && !/[",]/.test(text)) return text;
-  return `"${format === "sheet" && /^\s*[-=+@\t\r]/.test(text) ? "'" : ""}${text.replaceAll('"', '""')}"`;
-}
+const FORMATS = [
+  ["xlsx", "Excel workbook: texts and long ids stay as they are"],
+  ["sheet", "CSV for a spreadsheet: an apostrophe disarms formulas"],
+  ["csv", "CSV with exact values"],
+  ["jsonl", "JSON Lines"],
+];
 
 /** @param {Download} download */
 export function askDownload({ title, name, types, columns, pages, others = [] }) {
@@ -42,19 +32,20 @@ export function askDownload({ title, name, types, columns, pages, others = [] })
     canStop: true,
     run: async ({ text }, { signal, say }) => {
       const [format, names] = [text("format"), text("others") ? [...columns, ...others] : columns];
-      /** @param {unknown[]} values */
-      const line = (values) => (format === "jsonl"
-        ? `${stringify(Object.fromEntries(names.map((name, at) => [name, values[at]])))}\n`
-        : `${values.map((value) => field(value, format)).join(",")}\r\n`);
-      // Each page becomes a blob, which the browser may move to its disk. Excel needs the mark to read UTF-8.
-      const parts = format === "jsonl" ? [] : [new Blob([format === "sheet" ? "\ufeff" : "", line(names)])];
       let done = 0;
-      for await (const rows of pages(names, signal)) {
-        parts.push(new Blob([rows.map((row) => line(names.map((name) => exact(row[name], types[name])))).join("")]));
-        say(`${counted((done += rows.length), "row")} so far…`);
+      async function* countedPages() {
+        for await (const rows of pages(names, signal)) {
+          yield rows;
+          say(`${counted((done += rows.length), "row")} so far…`);
+        }
       }
-      const href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
-      Object.assign(document.createElement("a"), { href, download: `${name}.${format === "jsonl" ? format : "csv"}` }).click();
+      const table = { names, types, pages: countedPages() };
+      const file = format === "xlsx"
+        ? await (await import("../files/workbook.js")).workbookFile(table)
+        : await (await import("../files/lines.js")).linesFile(table, format);
+      signal.throwIfAborted();
+      const href = URL.createObjectURL(new Blob([file], { type: "application/octet-stream" }));
+      Object.assign(document.createElement("a"), { href, download: `${name}.${format === "sheet" ? "csv" : format}` }).click();
       setTimeout(() => URL.revokeObjectURL(href), 60_000);
       announce(`The file has ${counted(done, "row")}.`);
     },

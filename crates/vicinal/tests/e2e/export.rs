@@ -4,7 +4,7 @@ pub(crate) mod everything;
 
 use crate::process::{Server, Setup, names};
 use vicinal_client::{
-    Code, Collection, CollectionSpec, ElementType, Metric, Rows, ScalarType, VectorType,
+    Code, Collection, CollectionSpec, ElementType, Metric, Rows, ScalarType, Scalars, VectorType,
 };
 use vicinal_types::limits::EXPORTS_MAX;
 
@@ -142,11 +142,94 @@ async fn files_are_written_whole_or_not_at_all() {
     };
     refused(&[&path("a.CSV")], "give --overwrite");
     refused(&[&path("a.CSV"), "--overwrite", "--filter", "txet = 1"], "no column `txet`");
-    refused(&[&path("b.xlsx")], "or give --format");
+    refused(&[&path("b.ods")], "or give --format");
+    refused(&[&path("b.csv"), "--leave-out", "txet"], "no column `txet` to leave out");
+    refused(&[&path("b.parquet"), "--leave-out", "text"], "choose another format");
     refused(&[&path("b/b.csv")], "its folder does not exist");
     refused(&[&path("b.csv"), "--declaration", &path("b.csv")], "give two files");
     assert_eq!(names(folder.path()), ["a.CSV"]);
     assert_eq!(std::fs::read_to_string(path("a.CSV")).expect("there"), csv);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn issue_90_csv_for_a_spreadsheet_begins_no_formula_at_any_cut() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let server = Setup::new(directory.path()).start();
+    create_typed_row(&server).await;
+    assert_eq!(
+        server.run(&["export", "-c", "typed", "-", "--format", "spreadsheet-csv"]),
+        concat!(
+            "\u{feff}id,text,count,share,sold,fields,v\n",
+            r#""'-1152921504606846977","01234;'=1+1;<",-7,0.1,true,"{""a"":"";'@b""}","[0.5,-1.0]""#,
+            "\n"
+        )
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn issue_90_a_workbook_keeps_texts_and_long_ids() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let server = Setup::new(directory.path()).start();
+    create_typed_row(&server).await;
+    let export = ["export", "-c", "typed", "-", "--format", "xlsx", "--leave-out", "fields"];
+    let output = server.command(&export).output().expect("it runs");
+    assert!(output.status.success(), "{output:?}");
+    let mut archive = zip::ZipArchive::new(std::io::Cursor::new(output.stdout)).expect("a zip");
+    let sheet = archive.by_name("xl/worksheets/sheet1.xml").expect("a sheet");
+    let sheet = std::io::read_to_string(sheet).expect("XML");
+    let row = concat!(
+        r#"<c r="A2" s="1" t="inlineStr"><is><t xml:space="preserve">-1152921504606846977</t></is></c>"#,
+        r#"<c r="B2" s="1" t="inlineStr"><is><t xml:space="preserve">01234;=1+1;&lt;</t></is></c>"#,
+        r#"<c r="C2" s="2"><v>-7</v></c><c r="D2"><v>1e-1</v></c><c r="E2" t="b"><v>1</v></c>"#,
+        r#"<c r="F2" s="1" t="inlineStr"><is><t xml:space="preserve">[0.5,-1.0]</t></is></c>"#,
+        "</row></sheetData></worksheet>"
+    );
+    assert!(sheet.ends_with(row), "{sheet}");
+
+    notes(&server, vec![None, Some("x".repeat(32_768))]).await;
+    let folder = tempfile::tempdir().expect("a directory");
+    let path = folder.path().join("notes.xlsx").display().to_string();
+    let output = server.command(&["export", "-c", "notes", &path]).output().expect("it runs");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && said.contains("row `1` has 32768 letters"), "{said}");
+    assert!(names(folder.path()).is_empty());
+    server.run(&["export", "-c", "notes", &path, "--leave-out", "text"]);
+    assert_eq!(names(folder.path()), ["notes.xlsx"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn issue_90_json_lines_give_a_new_collection_the_column_fields() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let server = Setup::new(directory.path()).start();
+    create_typed_row(&server).await;
+    let path = format!("{}/typed.jsonl", directory.path().display());
+    server.run(&["export", "-c", "typed", &path]);
+    server.run(&["import", "-c", "copy", &path]);
+    let copy = server.run(&["export", "-c", "copy", "-", "--format", "jsonl"]);
+    assert_eq!(copy, std::fs::read_to_string(path).expect("there"));
+    let row: serde_json::Value = serde_json::from_str(&copy).expect("JSON");
+    assert_eq!(row["fields"]["a"], ";@b");
+}
+
+async fn create_typed_row(server: &Server) {
+    let kind = VectorType::new(2, ElementType::F32, Metric::L2).expect("a type");
+    let spec = CollectionSpec::new("typed")
+        .vector("v", kind)
+        .nullable_column("text", ScalarType::String)
+        .nullable_column("count", ScalarType::Int64)
+        .nullable_column("share", ScalarType::Float32)
+        .nullable_column("sold", ScalarType::Bool)
+        .nullable_column("fields", ScalarType::Json);
+    let rows = Rows::new(vec![-(1_i64 << 60) - 1])
+        .vectors("v", vec![0.5_f32, -1.0])
+        .column("text", vec![Some("01234;=1+1;<".to_owned())])
+        .column("count", vec![Some(-7_i64)])
+        .column("share", vec![Some(0.1_f32)])
+        .column("sold", vec![Some(true)])
+        .column("fields", Scalars::json(vec![Some(r#"{"a":";@b"}"#.to_owned())]));
+    let client = server.client().await;
+    client.create(spec).await.expect("a collection");
+    client.collection("typed").insert(rows).await.expect("rows");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -30,6 +30,7 @@ pub(super) fn field(field: &arrow_schema::Field) -> Field {
         scalar: scalar_type(kind),
         element: item_type(kind).and_then(number_type).map(NumberType::element),
         is_nullable: field.is_nullable(),
+        is_document: false,
         foreign_type: (!is_bytes && !is_readable(kind)).then(|| kind.to_string()),
         vectors: None,
     }

@@ -1,5 +1,6 @@
 //! Cuts a row into its columns. Objects that wrap columns or vectors are taken apart.
 
+use super::exported::is_document;
 use super::syntax::{self, Member, holds_vector, is_numbers, items, members};
 use crate::error::shown;
 use crate::formats::table::{Field, Header};
@@ -8,6 +9,7 @@ use crate::options::{ReadOptions, Side};
 use crate::values::vector::is_by_position;
 use std::collections::HashMap;
 use std::ops::Range;
+use vicinal_types::ScalarType;
 
 /// Rows without a vector after which none is looked for inside objects any more.
 const SEARCHED_ROWS_MAX: usize = 1_000;
@@ -60,7 +62,12 @@ impl Keys {
             self.search(text, &top);
         }
         let has = |key: &str| top.iter().any(|member| member.key == key);
-        for Member { key, value } in &top {
+        for member in &top {
+            if is_document(text, member) {
+                self.place_document(text, member)?;
+                continue;
+            }
+            let Member { key, value } = member;
             let is_envelope = ENVELOPES.contains(&&**key);
             let may_unfold = text[value.clone()].starts_with('{')
                 && !self.is_whole(key)
@@ -90,6 +97,16 @@ impl Keys {
         Ok(())
     }
 
+    /// Sets a JSON column of our own export. Only a flag that names a part of it takes it apart.
+    fn place_document(&mut self, text: &str, member: &Member<'_>) -> Result<(), String> {
+        self.place(&member.key, text, member.value.clone())?;
+        if let Some(field) = self.fields.get(&*member.key) {
+            self.header.fields[*field].scalar = Some(ScalarType::Json);
+            self.header.fields[*field].is_document = true;
+        }
+        Ok(())
+    }
+
     fn is_whole(&self, key: &str) -> bool {
         self.options.whole.iter().any(|name| name == key) || self.options.is_listed(key)
     }
@@ -97,7 +114,7 @@ impl Keys {
     /// Looks for vectors inside objects, unless the row has one of its own.
     fn search(&mut self, text: &str, top: &[Member<'_>]) {
         let mut own = Vec::new();
-        for Member { key, value } in top {
+        for Member { key, value } in top.iter().filter(|member| !is_document(text, member)) {
             let inner = members(text, value.clone()).found;
             if ENVELOPES.contains(&&**key) && !self.is_whole(key) {
                 own.extend(inner.into_iter().map(|member| (member.key, member.value)));

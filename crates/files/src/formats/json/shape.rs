@@ -1,9 +1,10 @@
 //! Finds out where a JSON file has its rows.
 
 use super::cursor::{Cursor, Outlined};
+use super::exported::is_document;
 use super::holder::{self, Holder, Pairs, is_vectors};
 use super::joining::Batch;
-use super::syntax::{Scanner, first_of_list, first_value, is_numbers, is_remark, pairs};
+use super::syntax::{Scanner, first_of_list, first_value, is_numbers, is_remark, members, pairs};
 use crate::error::{FileError, Result, listed, shown};
 use crate::input::text::Text;
 use crate::names::{ID, VECTOR, suggests_vectors};
@@ -113,6 +114,7 @@ impl Shape {
             Some(Arrangement::Columns) => return columns(text, path),
             Some(Arrangement::Objects) | None if !path.is_empty() => return stated(text, path),
             Some(Arrangement::Objects) => return Ok(of_objects(head, first).into()),
+            None if is_exported(first) => return Ok(Places::Lines.into()),
             None => {}
         }
         if Batch::is_line(&top) {
@@ -155,6 +157,11 @@ impl Shape {
 fn are_rows(text: Open<'_>) -> Result<bool> {
     let outline = Cursor::of_members(text()?, Vec::new()).outline()?;
     Ok(holder::is_line(&starts(&outline)) && Cursor::of_items(text()?, None).has_second()?)
+}
+
+/// Whether this is a row of our own export, whose documents may look like anything.
+fn is_exported(row: &str) -> bool {
+    members(row, 0..row.len()).found.iter().any(|member| is_document(row, member))
 }
 
 fn is_whole(value: &str) -> bool {
