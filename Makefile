@@ -123,6 +123,7 @@ crash: deps ## Crashes and fails at every disk call, prints the counts, looks fo
 hunt: deps ## Grows every field of every request, and bounds the server's memory and time: BYTES= EVERY= BINARY=
 	VICINAL_HUNT_EVERY=$(or $(EVERY),1) VICINAL_HUNT_BYTES=$(BYTES) $(TESTS) --workspace --test e2e -- \
 		--nocapture --test-threads=1 costs::hunt
+	VICINAL_PAIRS_MS=5000 $(TESTS) --workspace --test server -- --nocapture pairs::
 
 SIMULATED := $(if $(or $(FAR),$(filter engine,$(ONLY))),,--test cluster-tests) $(if $(filter cluster,$(ONLY)),,--test engine)
 

@@ -139,10 +139,12 @@ def leader_changes(nodes: list[Node]) -> float:
 
 
 def probe(node: Node) -> list[float]:
-    """Returns the seconds of /readyz, of `vicinal top`, and of a search in another database."""
-    began = time.monotonic()
-    fetch(node, "/readyz")
-    seconds = [time.monotonic() - began]
+    """Returns the seconds of /healthz, of /readyz, of `vicinal top`, and of a search in another database."""
+    seconds = []
+    for path in ["/healthz", "/readyz"]:
+        began = time.monotonic()
+        fetch(node, path)
+        seconds.append(time.monotonic() - began)
     vector = ",".join(["0"] * DIM)
     for words in [["top", "--json"], ["search", "--database", "other", "-c", "few", "--vector", vector]]:
         began = time.monotonic()
@@ -188,7 +190,7 @@ def offer(node: Node, load: Load, each_second: Callable[[int], object] = int) ->
 
 def overload(stage: Stage, load: Load) -> tuple[float, float, list[float]]:
     """Returns the answers a second that came in time, the share of late requests, and the longest probes."""
-    probes = [[0.0, 0.0, 0.0]]
+    probes = [[0.0] * 4]
 
     def each_second(second: int) -> None:
         stage.limit(second < load.seconds)
@@ -266,7 +268,8 @@ def main() -> None:
     asked = parser.parse_args()
     random.seed(1)
     print("| kind | capacity /s | connections | deadline, s | load | in time, % of capacity ", end="")
-    print("| late, % of requests | /readyz, s | top, s | other database, s |\n|---|" + "--:|" * 9)
+    print("| late, % of requests | /healthz, s | /readyz, s | top, s | other database, s |")
+    print("|---|" + "--:|" * 10)
     lines: list[Line] = []
     for kind in asked.kinds.split(","):
         with started(kind, asked) as stage:

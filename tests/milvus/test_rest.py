@@ -12,6 +12,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import grpc
+from pymilvus.grpc_gen import milvus_pb2, milvus_pb2_grpc
 from servers import ENVIRONMENT, HTTP, PATIENCE_S, Server, serving
 
 STRONG = {"consistencyLevel": "Strong"}
@@ -360,3 +362,15 @@ def test_a_request_beyond_the_limit_is_shed() -> None:
             assert b"100 Continue" in held.recv(99)
             status, answer = post(server, "entities/query", {})
             assert (status, answer["code"]) == (429, 8)
+            assert answer["extraInfo"]["reason"] == "OVERLOADED"
+            assert int(answer["extraInfo"]["retry_after_ms"]) > 0
+
+
+def test_failures_carry_their_fields_here_and_in_grpc(lone: Server) -> None:
+    fields = {"reason": "OTHER", "may_be_applied": "false"}
+    for path in ["collections/describe", "no/such/call"]:
+        assert post(lone, path, {"collectionName": "none"})[1]["extraInfo"] == fields
+    with grpc.insecure_channel(lone.grpc) as channel:
+        request = milvus_pb2.DescribeCollectionRequest(collection_name="none")
+        answer = milvus_pb2_grpc.MilvusServiceStub(channel).DescribeCollection(request)
+    assert dict(answer.status.extra_info) == fields

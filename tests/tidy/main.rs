@@ -7,6 +7,7 @@
 mod circles;
 mod documents;
 mod homes;
+mod identities;
 mod layers;
 mod manifests;
 mod modules;
@@ -128,6 +129,12 @@ fn no_module_is_a_grab_bag() {
 #[test]
 fn secrets_have_a_type_that_does_not_print() {
     check_rust(words::bare_secrets);
+}
+
+#[test]
+fn no_identity_depends_on_the_compiler() {
+    check_rust(identities::hashed_debug);
+    check_rust(identities::default_hashers);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tonic::codegen::http::uri::PathAndQuery;
-use vicinal_client::{Aim, Answers, Client, ClientBuilder, Retry, proto};
+use vicinal_client::{Aim, Answers, Client, ClientBuilder, Failed, Retry, detailed, proto};
 
 /// The methods of the API, by names like `Rows/Count`.
 static ROUTES: LazyLock<HashMap<String, Route>> = LazyLock::new(|| {
@@ -129,7 +129,12 @@ pub(crate) fn connect(
     Ok(Call::new(async move {
         match builder.connect(&settings.address).await {
             Ok(client) => Ok(Connection(ProcessBound::new(client))),
-            Err(error) => Err(error.into()),
+            Err(error) => {
+                let mut failure = Failed::from(error);
+                // Nothing was sent yet.
+                failure.may_be_applied = false;
+                Err(failure)
+            }
         }
     }))
 }
@@ -200,7 +205,7 @@ impl Connection {
             }));
         }
         Ok(Call::new(async move {
-            let answers = method.stream(request).await?;
+            let answers = detailed(method.stream(request)).await?;
             Ok(Stream { shape, answers: ProcessBound::new(Arc::new(answers.into())) })
         }))
     }
@@ -212,7 +217,8 @@ impl Stream {
     fn next(&self) -> PyResult<Call> {
         let (shape, answers) = (self.shape, Arc::clone(self.answers.get()?));
         Ok(Call::new(async move {
-            Ok(answers.lock().await.next_answer().await?.map(|answer| Answer(shape, answer)))
+            let mut answers = answers.lock().await;
+            Ok(detailed(answers.next_answer()).await?.map(|answer| Answer(shape, answer)))
         }))
     }
 }

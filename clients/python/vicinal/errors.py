@@ -4,6 +4,12 @@
 class Error(Exception):
     """A failed call. If the server refused it, the text is the server's."""
 
+    reason: str = "OTHER"
+    """A stable name for the cause, such as `OVERLOADED`. It is `OTHER` if the class says all."""
+
+    may_be_applied: bool = False
+    """Whether a write may have taken effect, or still may, also in part. Ignore it for a read."""
+
     retry_after: float | None = None
     """Seconds after which the call may succeed, if the server said so."""
 
@@ -86,7 +92,12 @@ _BY_CODE: dict[int, type[Error]] = {
 
 
 def from_code(
-    code: int, message: str, retry_after: float | None = None, earliest_us: int | None = None
+    code: int,
+    message: str,
+    retry_after: float | None = None,
+    earliest_us: int | None = None,
+    reason: str = "OTHER",
+    may_be_applied: bool = False,
 ) -> Error:
     """Returns the exception for a gRPC status code."""
     error = _BY_CODE.get(code, Internal)(message)
@@ -94,4 +105,6 @@ def from_code(
         error = OutOfReach(message)
         error.earliest_us = earliest_us
     error.retry_after = retry_after
+    error.reason = reason
+    error.may_be_applied = may_be_applied
     return error

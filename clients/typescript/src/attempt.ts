@@ -93,7 +93,7 @@ export class Attempt {
 
   brokenOff(where: string): VicinalError {
     const message = `the answer of ${this.#address} broke off ${where}`;
-    return new VicinalError("unavailable", message, this.#known);
+    return new VicinalError("unavailable", message, { ...this.#known, mayBeApplied: true });
   }
 
   /** Stops the clock, and closes an answer that was not read to its end. */
@@ -127,7 +127,9 @@ export class Attempt {
         ? "redirects, which is not followed; give the final address"
         : `answered ${status}, but not as Vicinal does: ${text.slice(0, QUOTED_CHARACTERS).trim()}`;
     const code = FOREIGN_CODES[status] ?? "unknown";
-    return new VicinalError(code, `${this.#address} ${said}`, this.#known);
+    // A proxy may have passed the request on, unless it redirects or refuses it.
+    const mayBeApplied = status >= 500 || (status >= 200 && status < 300);
+    return new VicinalError(code, `${this.#address} ${said}`, { ...this.#known, mayBeApplied });
   }
 }
 

@@ -8,6 +8,7 @@ export const TRAITS = {
   "Access/DropKey": "",
   "Access/DropRole": "",
   "Access/DropUser": "",
+  "Access/EndSessions": "",
   "Access/GrantRight": "",
   "Access/ListKeys": "",
   "Access/ListRoles": "",

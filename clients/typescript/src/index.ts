@@ -19,7 +19,7 @@ export type { Answer, Applied, Snapshot, SnapshotOptions, Streamed } from "./dat
 export { connect, Database } from "./database.js";
 export type { Declaration, ScalarColumn, TextIndex, VectorColumn } from "./declarations.js";
 export type { Embedded, EmbedOptions, Model } from "./embedding.js";
-export { type Code, VicinalError } from "./errors.js";
+export { type Code, type Reason, VicinalError } from "./errors.js";
 export { type Highlight, marked } from "./highlights.js";
 export type { Moment, Undone } from "./history.js";
 export { LoadError, type Source, type Written } from "./loading.js";

@@ -42,6 +42,7 @@ export class LoadError extends VicinalError {
   constructor(failure: VicinalError, acknowledged: number, written: Written) {
     const rows = acknowledged === 1 ? "row was" : "rows were";
     super(failure.code, `${failure.message}; ${acknowledged} ${rows} acknowledged`, failure);
+    this.mayBeApplied ||= acknowledged > 0;
     this.acknowledged = acknowledged;
     this.written = written;
   }

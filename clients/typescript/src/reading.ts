@@ -64,6 +64,7 @@ export async function deleteIds(
       });
     } catch (error) {
       if ((start === 0 && deleted === 0) || !(error instanceof VicinalError)) throw error;
+      error.mayBeApplied = true;
       throw new VicinalError(error.code, `${error.message}; ${deleted} rows were deleted`, error);
     }
   }

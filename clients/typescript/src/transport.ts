@@ -1,7 +1,7 @@
 // Requests with retries, over several addresses.
 
 import { Attempt, wasNeverSent } from "./attempt.js";
-import { canceled, invalid, reasonOf, VicinalError } from "./errors.js";
+import { canceled, DOUBT, invalid, reasonOf, VicinalError } from "./errors.js";
 import { stringify } from "./json.js";
 import {
   type Address,
@@ -22,8 +22,7 @@ const WAIT_MS_MAX = 2000;
 const RETRIES_IN_A_ROW = 100;
 const CALLS_PER_RETRY = 10;
 
-/** The refusal of a write has one of these phrases unless nothing was changed. */
-const DOUBT = /may still happen|the write is applied|and was applied in|may have their part/;
+/** Ends the error of a write whose earlier attempt may be applied, unless the server says so. */
 const DOUBT_NOTE = "an attempt of this write may have been applied";
 
 /** A longer `Retry-After` is reported, also if the call has no time limit. */
@@ -119,9 +118,12 @@ export class Transport {
     const count = this.addresses.length;
     let [place, lateCount, isInDoubt] = [this.#current, 0, false];
     for (let [round, tried] = [0, 0]; ; ) {
-      if (signal?.aborted) throw canceled(signal);
+      if (signal?.aborted) throw Object.assign(canceled(signal), { mayBeApplied: isInDoubt });
       const address = this.addresses[place] as string;
-      const headers = { ...this.#headers, ...fixed, ...(await this.#credentials()) };
+      const credentials = await this.#credentials().catch((error: VicinalError) => {
+        throw Object.assign(error, { mayBeApplied: isInDoubt });
+      });
+      const headers = { ...this.#headers, ...fixed, ...credentials };
       const init = { method: request.method, headers, body, redirect: "manual" } as const;
       const attempt = new Attempt(address, timeoutMs, signal);
       try {
@@ -133,8 +135,10 @@ export class Transport {
       } catch (error) {
         attempt.end();
         if (!(error instanceof VicinalError)) throw error;
-        if (isInDoubt && !DOUBT.test(error.message)) error.message += `; ${DOUBT_NOTE}`;
-        isInDoubt ||= request.effect === "write" && mayBeApplied(error);
+        const needsNote = isInDoubt && request.effect === "write" && !DOUBT.test(error.message);
+        if (needsNote) error.message += `; ${DOUBT_NOTE}`;
+        isInDoubt ||= mayBeApplied(error);
+        error.mayBeApplied = isInDoubt;
         // The server has tried its model as often as is of use.
         if (isOfModel(error) && error.retryAfterMs === undefined) throw error;
         if (isOfModel(error) && isBusy(error) && request.effect !== "read" && retries > 0) {
@@ -163,7 +167,7 @@ export class Transport {
 
   /** Retries would only add to the load of an overloaded server, so answers must earn them. */
   #mayRetry(error: VicinalError): boolean {
-    if (!isBusy(error) || !error.message.startsWith("the server is overloaded")) return true;
+    if (!isBusy(error) || error.reason !== "OVERLOADED") return true;
     if (this.#retryCalls + CALLS_PER_RETRY > RETRIES_IN_A_ROW * CALLS_PER_RETRY) return false;
     this.#retryCalls += CALLS_PER_RETRY;
     return true;
@@ -202,17 +206,17 @@ function isSafeToRepeat(request: Request, error: VicinalError): boolean {
   return request.effect !== "action" || wasNeverSent(error);
 }
 
-/** A refusal of the server says so. A proxy's refusal or a broken connection cannot. */
+/** An answer says so. An attempt without one may be applied if it was sent. */
 function mayBeApplied(error: VicinalError): boolean {
   if (error.cause !== undefined) return !wasNeverSent(error);
-  return DOUBT.test(error.message) || error.status === 502 || error.status === 504;
+  return error.mayBeApplied;
 }
 
 function isOfModel(error: VicinalError): boolean {
-  return error.message.startsWith("model `");
+  return error.reason === "MODEL_FAILED";
 }
 
-/** Whether the server did nothing, and said when to come back. */
+/** Whether the server has reached a limit, and said when to come back. */
 function isBusy(error: VicinalError): boolean {
   return error.code === "resource_exhausted" && error.retryAfterMs !== undefined;
 }

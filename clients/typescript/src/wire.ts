@@ -60,6 +60,8 @@ export interface Calls {
   "Access/DropRole": { request: vicinal_v1_DropRoleRequest; answer: vicinal_v1_DropRoleResponse };
   /** It needs the right `admin` on everything. */
   "Access/DropUser": { request: vicinal_v1_DropUserRequest; answer: vicinal_v1_DropUserResponse };
+  /** Ends the cookies of all users and keys, on all nodes. A cookie that holds a JWT ends with its token. It needs feature level 17. It needs the right `admin` on everything. */
+  "Access/EndSessions": { request: vicinal_v1_EndSessionsRequest; answer: vicinal_v1_EndSessionsResponse };
   /** Adds a grant to a role, and creates the role if it is new. The grant replaces one with the same right and scope. It needs the right `admin` on everything. */
   "Access/GrantRight": { request: vicinal_v1_GrantRightRequest; answer: vicinal_v1_GrantRightResponse };
   /** It needs the right `admin` on everything. */
@@ -142,7 +144,7 @@ export interface Calls {
   "Collections/RenameCollection": { request: vicinal_v1_RenameCollectionRequest; answer: vicinal_v1_RenameCollectionResponse };
   /** Points an alias at a collection, replacing its previous target. It needs the right `manage`. */
   "Collections/SetAlias": { request: vicinal_v1_SetAliasRequest; answer: vicinal_v1_SetAliasResponse };
-  /** Gives a page of the rows that were written and deleted after a cursor. It needs the right read. A cursor that is out of reach, or of another collection or history, is INVALID_ARGUMENT. The error then has a detail with the earliest time in reach. It needs the right `read`. */
+  /** Gives a page of the rows that were written and deleted after a cursor. It needs the right read. Versions that have ended since come only with the right manage, or under a grant with `history`. A cursor that is out of reach, or of another collection or history, is INVALID_ARGUMENT. The error then has a detail with the earliest time in reach. It needs the right `read`. */
   "History/Changes": { request: vicinal_v1_ChangesRequest; answer: vicinal_v1_ChangesResponse };
   /** Makes a writable copy of a collection, which shares its files. It also brings a drop back. It needs the right `manage`. */
   "History/CloneCollection": { request: vicinal_v1_CloneCollectionRequest; answer: vicinal_v1_CloneCollectionResponse };
@@ -481,8 +483,14 @@ export type Error = {
   details: Array<ErrorDetail>;
   /** If a cursor or a moment is out of reach: the earliest time in reach, in microseconds since 1970. */
   earliest_us?: string | null | undefined;
+  /** Whether a write may have taken effect, or still may, also in part. It says nothing of a read. */
+  may_be_applied: boolean;
   /** The cause, and the way out. */
   message: string;
+  /** A stable name for the cause, such as `OVERLOADED`. It is `OTHER` if the code says all. */
+  reason: string;
+  /** The milliseconds after which the same request may succeed, if the server knows. */
+  retry_after_ms?: number | null | undefined;
 };
 
 export type ErrorDetail = {
@@ -2763,7 +2771,7 @@ export type vicinal_v1_DeleteSnapshotResponse = {
   removedFiles?: string | undefined;
 };
 
-/** Rows that were deleted, have expired, or no longer pass the filter. */
+/** Rows that were deleted, have expired, or do not pass the filter. The reader may never have had them. */
 export type vicinal_v1_DeletedRows = {
   ids?: vicinal_v1_Ids | undefined;
   /** With a shard key: the tenant of each row, in the order of the ids. */
@@ -2996,6 +3004,10 @@ export type vicinal_v1_Embedding = {
   /** Put before the text of a row. Default: as for `own_name`. */
   rowPrefix?: string | undefined;
 };
+
+export type vicinal_v1_EndSessionsRequest = { [key: string]: never };
+
+export type vicinal_v1_EndSessionsResponse = { [key: string]: never };
 
 export type vicinal_v1_EraseRequest = {
   /** Name or alias, also of a dropped collection. */
@@ -3411,6 +3423,8 @@ export type vicinal_v1_Grant = {
 
 export type vicinal_v1_GrantRightRequest = {
   grant?: vicinal_v1_Grant | undefined;
+  /** The feed of changes then also gives the versions of rows that were replaced or deleted, as it does with the right manage. It does not go with a row rule, and needs feature level 17. */
+  history?: boolean | undefined;
   role?: string | undefined;
 };
 
@@ -4353,6 +4367,8 @@ export type vicinal_v1_RestoredAccess = {
   /** The user or key that was left out because the first admin has its name or id, as `key/NAME`. */
   leftOut?: Array<string> | undefined;
   roles?: number | undefined;
+  /** The snapshot that they are from. For `latest` it is the newest that has users. */
+  snapshot?: string | undefined;
   users?: number | undefined;
 };
 
@@ -4399,6 +4415,8 @@ export type vicinal_v1_Right = "RIGHT_UNSPECIFIED" | "RIGHT_READ" | "RIGHT_WRITE
 
 export type vicinal_v1_Role = {
   grants?: Array<vicinal_v1_Grant> | undefined;
+  /** The scopes of the grants that were made with `history`. */
+  historyScopes?: Array<string> | undefined;
   isBuiltIn?: boolean | undefined;
   name?: string | undefined;
 };

@@ -1,8 +1,14 @@
 //! Sign-ins that a browser keeps in a cookie: `KIND:NAME:END:TAG`.
 //!
-//! The tag is an HMAC under the stored hash of the password or key. That hash is a secret of the
-//! catalogue, so every node can check the tag, nothing more is stored, and a change of the
+//! The tag is an HMAC under a [secret of the cluster](SessionSecrets), so every node can check it, and no
+//! backup can make it. It also covers the stored hash of the password or key, so a change of the
 //! credential ends its cookies. Only a sign-out is stored, as the end of its cookie.
+
+mod secrets;
+#[cfg(test)]
+mod tests;
+
+pub use secrets::{SessionSecret, SessionSecrets};
 
 use crate::caller::Caller;
 use crate::digest::hex;
@@ -15,6 +21,19 @@ use subtle::ConstantTimeEq as _;
 /// How long a cookie counts: a working day, and no night.
 pub const COOKIE_LIFE: Duration = Duration::from_secs(12 * 60 * 60);
 
+const LIFE_US: u64 = COOKIE_LIFE.as_secs() * 1_000_000;
+
+/// The clock of the node that signs may be so far ahead of the one that checks.
+const SLACK_US: u64 = 60 * 1_000_000;
+
+/// What signs a cookie.
+pub enum CookieKey {
+    /// The stored hash of the credential itself. Nodes below feature level 17 know no other key.
+    StoredHash,
+    /// A secret that no backup has.
+    Secret(SessionSecret),
+}
+
 /// The claims of a cookie that is not checked yet.
 pub(crate) struct Cookie<'a> {
     text: &'a str,
@@ -25,8 +44,8 @@ pub(crate) struct Cookie<'a> {
 }
 
 /// The cookie of a caller who has just shown a password or a key. Other callers have none.
-pub fn cookie_of(caller: &Caller, now_us: u64) -> Option<Secret> {
-    signed(caller, now_us.saturating_add(COOKIE_LIFE.as_secs() * 1_000_000))
+pub fn cookie_of(caller: &Caller, key: &CookieKey, now_us: u64) -> Option<Secret> {
+    signed(caller, key, now_us.saturating_add(LIFE_US))
 }
 
 impl<'a> Cookie<'a> {
@@ -42,55 +61,39 @@ impl<'a> Cookie<'a> {
     }
 
     /// Checks it against the caller that it names.
-    pub(crate) fn verify(&self, caller: Caller, now_us: u64) -> Result<Caller, Refusal> {
-        let right = signed(&caller, self.end_us).ok_or(Refusal::Cookie)?;
-        let is_signed = bool::from(right.expose().as_bytes().ct_eq(self.text.as_bytes()));
+    pub(crate) fn verify(
+        &self,
+        caller: Caller,
+        keys: &[CookieKey],
+        now_us: u64,
+    ) -> Result<Caller, Refusal> {
+        let mut genuine = keys.iter().filter_map(|key| signed(&caller, key, self.end_us));
+        let is_signed =
+            genuine.any(|text| text.expose().as_bytes().ct_eq(self.text.as_bytes()).into());
+        let is_in_time = (1..=LIFE_US + SLACK_US).contains(&self.end_us.saturating_sub(now_us));
         let has_expired = matches!(&caller, Caller::Key(key) if key.has_expired(now_us));
-        if is_signed && now_us < self.end_us && !has_expired {
+        if is_signed && is_in_time && !has_expired {
             return Ok(caller);
         }
         Err(Refusal::Cookie)
     }
 }
 
-fn signed(caller: &Caller, end_us: u64) -> Option<Secret> {
-    let (claims, secret) = match caller {
+fn signed(caller: &Caller, key: &CookieKey, end_us: u64) -> Option<Secret> {
+    let (claims, hash) = match caller {
         Caller::User(user) => {
             (format!("user:{}:{end_us}", user.name), user.password_hash.as_ref()?.bytes())
         }
         Caller::Key(key) => (format!("key:{}:{end_us}", key.id()), key.hash()),
         Caller::Anybody | Caller::Certificate(_) | Caller::Token(_) => return None,
     };
-    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret), claims.as_bytes());
-    Some(format!("{claims}:{}", hex(tag.as_ref())).into())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::key::Key;
-    use std::sync::Arc;
-
-    #[test]
-    fn cookie_ends_with_its_time_its_key_or_any_changed_byte() {
-        let (key, _) = Key::generate("app", 0).expect("a key");
-        let cookie = cookie_of(&Caller::Key(Arc::new(key.clone())), 5).expect("a cookie");
-        let counts = |text: &str, key: &Key, now_us| {
-            let caller = Caller::Key(Arc::new(key.clone()));
-            Cookie::parse(text).is_some_and(|cookie| cookie.verify(caller, now_us).is_ok())
-        };
-        let (text, end_us) = (cookie.expose(), 5 + 43_200_000_000);
-        assert!(counts(text, &key, end_us - 1) && !counts(text, &key, end_us));
-        for at in 0..text.len() {
-            let other = if &text[at..=at] == "7" { "8" } else { "7" };
-            assert!(
-                !counts(&format!("{}{other}{}", &text[..at], &text[at + 1..]), &key, 6),
-                "{at}"
-            );
+    let sign =
+        |key: &[u8], message: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), message);
+    let tag = match key {
+        CookieKey::StoredHash => sign(hash, claims.as_bytes()),
+        CookieKey::Secret(secret) => {
+            sign(secret.bytes_for(end_us)?, &[claims.as_bytes(), b":", hash].concat())
         }
-        let (mut rotated, mut expired) = (key.clone(), key);
-        rotated.rotate(Some(u64::MAX)).expect("a new secret");
-        expired.expires_us = Some(6);
-        assert!(!counts(text, &rotated, 6) && !counts(text, &expired, 6));
-    }
+    };
+    Some(format!("{claims}:{}", hex(tag.as_ref())).into())
 }

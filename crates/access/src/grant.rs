@@ -34,6 +34,10 @@ pub struct Grant {
     pub scope: Scope,
     /// Limits the grant to some rows.
     pub rows: Option<RowRule>,
+    /// Whether the feed also gives versions that have ended. The catalogue looks for this key, to know
+    /// which releases can read its records.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_history: bool,
 }
 
 /// A name for some grants.

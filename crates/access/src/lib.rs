@@ -44,7 +44,7 @@ mod token;
 
 pub use audit::{AuditEntry, AuditLog, AuditOptions, AuditReport, verify_audit};
 pub use caller::{Caller, CallerName, User};
-pub use cookie::{COOKIE_LIFE, cookie_of};
+pub use cookie::{COOKIE_LIFE, CookieKey, SessionSecret, SessionSecrets, cookie_of};
 pub use grant::{Grant, Right, Role, RowRule};
 pub use key::Key;
 pub use password::{PasswordHash, PasswordMemo, Passwords, SignIn};

@@ -47,6 +47,12 @@ impl Principal {
         self.grants(right).any(|grant| grant.rows.is_none() && grant.scope.covers(object))
     }
 
+    /// Says whether the caller may read the object's rows that were replaced or deleted.
+    pub fn has_history(&self, object: Object<'_>) -> bool {
+        self.has(Right::Manage, object)
+            || self.grants(Right::Read).any(|grant| grant.has_history && grant.scope.covers(object))
+    }
+
     /// Says whether the caller has the right on the object, perhaps under a row rule.
     pub fn reaches(&self, right: Right, object: Object<'_>) -> bool {
         self.grants(right).any(|grant| grant.scope.covers(object))

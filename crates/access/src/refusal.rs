@@ -1,7 +1,7 @@
 //! Reasons why credentials are not accepted.
 
 use std::time::Duration;
-use vicinal_types::{Error, limits};
+use vicinal_types::{Error, Reason, limits};
 
 /// A failed sign-in. It holds no part of the credentials.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,11 +64,13 @@ impl From<Refusal> for Error {
                 "too many wrong passwords came from this address; try again in {} s, or use a key",
                 wait.as_millis().div_ceil(1_000)
             ))
+            .because(Reason::RateLimited)
             .retry_after(wait),
             Refusal::Busy => Self::exhausted(format!(
                 "{} passwords wait to be checked, which is the limit; try again, or use a key",
                 limits::SIGN_INS_WAITING_MAX
             ))
+            .because(Reason::Busy)
             .retry_after(Duration::from_secs(1)),
             Refusal::Cookie => Self::unauthenticated(
                 "the sign-in has expired, or its password or key has changed; sign in again",

@@ -10,7 +10,7 @@ pub use notes::Topic;
 pub use restore::RestoredAccess;
 
 use crate::caller::{Caller, CallerName, User};
-use crate::cookie::Cookie;
+use crate::cookie::{Cookie, CookieKey};
 use crate::grant::{Grant, Right, Role};
 use crate::key::{self, Key};
 use crate::profile::Profile;
@@ -40,7 +40,8 @@ pub struct Registry {
 impl Default for Registry {
     fn default() -> Self {
         let roles = Role::BUILT_IN.map(|(name, right)| {
-            let grants = vec![Grant { right, scope: Scope::Everything, rows: None }];
+            let grants =
+                vec![Grant { right, scope: Scope::Everything, rows: None, has_history: false }];
             (name.into(), Arc::new(Role { name: name.to_owned(), grants }))
         });
         Self {
@@ -138,11 +139,16 @@ impl Registry {
         Ok(Caller::Key(Arc::clone(key)))
     }
 
-    /// Checks the text of a cookie from [`cookie_of`](crate::cookie_of).
+    /// Checks the text of a cookie from [`cookie_of`](crate::cookie_of). One of the keys must have signed it.
     ///
     /// # Errors
     /// A refusal if it counts no more.
-    pub fn caller_of_cookie(&self, text: &str, now_us: u64) -> Result<Caller, Refusal> {
+    pub fn caller_of_cookie(
+        &self,
+        text: &str,
+        keys: &[CookieKey],
+        now_us: u64,
+    ) -> Result<Caller, Refusal> {
         let cookie = Cookie::parse(text).ok_or(Refusal::Cookie)?;
         if self.is_signed_out(&cookie) {
             return Err(Refusal::Cookie);
@@ -151,7 +157,7 @@ impl Registry {
             "key" => self.keys_by_id.get(cookie.name).cloned().map(Caller::Key),
             _ => self.users.get(cookie.name).cloned().map(Caller::User),
         };
-        cookie.verify(named.ok_or(Refusal::Cookie)?, now_us)
+        cookie.verify(named.ok_or(Refusal::Cookie)?, keys, now_us)
     }
 
     /// Finds the user of the first known name of a verified certificate.

@@ -6,6 +6,7 @@ use crate::connect::Client;
 use crate::error::Result;
 use crate::link::Link;
 use crate::proto;
+use vicinal_api::v1;
 
 impl Client {
     /// Describes the caller: name, roles and claims.
@@ -177,6 +178,34 @@ impl Client {
         request: proto::GrantRightRequest,
     ) -> Result<proto::GrantRightResponse> {
         self.answer(self.live_link().await?.access().grant_right(self.request(request)).await)
+    }
+
+    /// Like [`grant_reviewed`](Self::grant_reviewed). The feed of changes then also gives the role the
+    /// versions of rows that were replaced or deleted.
+    ///
+    /// # Errors
+    /// The same, and `INVALID_ARGUMENT` with a row rule or below feature level 17.
+    pub async fn grant_with_history(
+        &self,
+        request: proto::GrantRightRequest,
+    ) -> Result<proto::GrantRightResponse> {
+        let grant = request.grant.map(|proto::Grant { right, scope, rows }| v1::Grant {
+            right,
+            scope,
+            rows,
+        });
+        let request = v1::GrantRightRequest { role: request.role, grant, history: true };
+        let link = self.live_link().await?;
+        self.answer(link.unary("/vicinal.v1.Access/GrantRight", self.request(request)).await)
+    }
+
+    /// Ends the console sessions of all users and keys, on all nodes.
+    ///
+    /// # Errors
+    /// `PERMISSION_DENIED` unless the caller is an admin, `INVALID_ARGUMENT` below feature level 17.
+    pub async fn end_sessions(&self) -> Result<()> {
+        let request = self.request(proto::EndSessionsRequest {});
+        self.answer(self.live_link().await?.access().end_sessions(request).await).map(drop)
     }
 
     /// Takes a grant from a role.

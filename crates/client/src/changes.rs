@@ -3,10 +3,10 @@
 use crate::collection::Collection;
 use crate::connect::Client;
 use crate::error::Error;
+use crate::failed::Failed;
 use crate::filter::Filter;
 use crate::history::Moment;
 use crate::link::Link;
-use crate::retry::Failed;
 use crate::rows::Rows;
 use crate::spec::CollectionSpec;
 use crate::tenants::KeyValue;

@@ -6,10 +6,11 @@ mod waits;
 
 use crate::credentials::Credentials;
 use crate::error::{Error, Result};
+use crate::failed::Failed;
 use crate::key_source::KeySource;
 use crate::link::{Link, LinkOptions, PING_PAUSE};
 use crate::proto;
-use crate::retry::{Failed, Listener, ModelWaits, Retry, RetryBudget};
+use crate::retry::{Listener, ModelWaits, Retry, RetryBudget};
 use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
 use rand::rngs::SmallRng;
@@ -353,7 +354,7 @@ impl Client {
     pub(crate) fn answer<A>(&self, outcome: Result<Response<A>, Status>) -> Result<A> {
         outcome
             .map(Response::into_inner)
-            .map_err(|status| self.explained(Error::from_status(&status, self.address())))
+            .map_err(|status| self.explained(Failed::new(&status, self.address()).into()))
     }
 
     fn explained(&self, mut error: Error) -> Error {

@@ -1,19 +1,13 @@
 //! Remembers that an attempt of a write may have been applied, so that its last error says so.
 
 use crate::connect::Client;
-use crate::error::{Error, chain};
+use crate::error::Error;
+use crate::failed::{DOUBT_NOTE, Failed};
 use crate::link::Link;
-use crate::retry::Failed;
 use crate::route::{Target, Work};
-use std::error::Error as _;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use tonic::{Response, Status};
-
-/// A server's refusal has one of these unless nothing was changed.
-const SIGNS: [&str; 4] =
-    ["may still happen", "the write is applied", "and was applied in", "may have their part"];
-
-const NOTE: &str = "an attempt of this write may have been applied";
+use vicinal_types::ErrorFacts;
 
 /// Counts the attempts of one call that are not known to have changed nothing.
 #[derive(Default)]
@@ -32,10 +26,11 @@ impl Client {
         let doubt = Doubt::default();
         let mut outcome =
             self.attempt(target, |link, is_last| doubt.watch(send(link, is_last))).await;
-        if let (Err(failure), Some(Target { work: Work::Write { .. }, .. })) =
-            (&mut outcome, target)
-        {
-            doubt.tell(&mut failure.error);
+        if let Err(failure) = &mut outcome {
+            failure.may_be_applied = doubt.remains();
+            if matches!(target, Some(Target { work: Work::Write { .. }, .. })) {
+                doubt.tell(&mut failure.error);
+            }
         }
         outcome
     }
@@ -55,6 +50,10 @@ impl Doubt {
         }
     }
 
+    fn remains(&self) -> bool {
+        self.0.load(Relaxed) > 0
+    }
+
     /// Adds the doubt to the last error of a write. A timeout always leaves one.
     fn tell(&self, error: &mut Error) {
         let (Error::Refused { message: text, .. } | Error::Unreachable { reason: text, .. }) =
@@ -62,21 +61,14 @@ impl Doubt {
         else {
             return;
         };
-        if self.0.load(Relaxed) > 0 && !tells_of_doubt(text) {
-            *text = format!("{text}; {NOTE}");
+        if self.remains() && !ErrorFacts::tells_of_doubt(text) {
+            *text = format!("{text}; {DOUBT_NOTE}");
         }
     }
 }
 
 fn changed_nothing(status: &Status) -> bool {
-    match status.source() {
-        Some(source) => chain(source).any(|cause| cause.is::<tonic::ConnectError>()),
-        None => !tells_of_doubt(status.message()),
-    }
-}
-
-fn tells_of_doubt(text: &str) -> bool {
-    SIGNS.iter().any(|sign| text.contains(sign))
+    !Failed::new(status, "").may_be_applied
 }
 
 #[cfg(test)]
@@ -99,8 +91,8 @@ mod tests {
             (Status::unavailable("away"), Status::unavailable("the write is applied, but"));
         let broken = Status::from_error(Box::new(std::io::Error::other("reset")));
         check(vec![away.clone(), away.clone()], "away").await;
-        check(vec![applied.clone(), away.clone()], &format!("away; {NOTE}")).await;
-        check(vec![broken, away.clone()], &format!("away; {NOTE}")).await;
+        check(vec![applied.clone(), away.clone()], &format!("away; {DOUBT_NOTE}")).await;
+        check(vec![broken, away.clone()], &format!("away; {DOUBT_NOTE}")).await;
         check(vec![away, applied], "the write is applied, but").await;
     }
 }

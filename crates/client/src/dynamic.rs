@@ -5,9 +5,9 @@
 use crate::aim::Aim;
 use crate::connect::Client;
 use crate::error::Error;
+use crate::failed::Failed;
 use crate::link::Link;
 use crate::renewal::Renewed;
-use crate::retry::Failed;
 use std::time::Duration;
 use tonic::codec::Codec;
 use tonic::codegen::http::uri::PathAndQuery;
@@ -96,8 +96,8 @@ impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
 }
 
 impl From<Failed> for MethodError {
-    fn from(Failed { error, retry_after, .. }: Failed) -> Self {
-        Self { error, retry_after }
+    fn from(failure: Failed) -> Self {
+        Self { retry_after: failure.retry_after, error: failure.into() }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::error::Error as _;
 use tonic::{Code, Status};
 
-/// Why a call failed: one sentence, and a code to act on.
+/// Why a call failed: one sentence, and a code to act on. [`detailed`](crate::detailed) gives more.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The address is invalid.

@@ -5,6 +5,7 @@ use crate::changes::Cursor;
 use crate::collection::Collection;
 use crate::connect::Client;
 use crate::error::{Error, Result};
+use crate::failed::Failed;
 use crate::filter::Filter;
 use crate::link::Link;
 use crate::renewal::Renewed;
@@ -201,7 +202,7 @@ impl Export {
     pub async fn next_page(&mut self) -> Result<Option<Rows>> {
         let client = &self.client;
         let answer = self.answers.message().await;
-        let answer = answer.map_err(|status| Error::from_status(&status, client.address()))?;
+        let answer = answer.map_err(|status| Failed::new(&status, client.address()))?;
         let Some(answer) = answer else {
             let (received, all) = (self.received_count, self.row_count);
             if received == all {

@@ -44,6 +44,7 @@ mod credentials;
 mod doubt;
 mod dynamic;
 mod error;
+mod failed;
 mod key_source;
 mod link;
 mod renewal;
@@ -100,13 +101,14 @@ pub use dynamic::{Answers, Method, MethodError};
 pub use embed::Embed;
 pub use error::{Error, Result};
 pub use export::Export;
+pub use failed::{Failed, detailed};
 pub use filter::{Filter, FilterValue};
 pub use history::{Cloning, Dropped, Moment, Undo};
 pub use index_spec::IndexSpec;
 pub use map::{Map, Picture};
 pub use names::column_name;
 pub use query::{Diverse, Fuse, Nearest, Query, Recommend, RecommendMethod, Rerank, Text};
-pub use retry::{Failed, Retry};
+pub use retry::Retry;
 pub use rows::{Columns, Rows, Scalars, SparseVector, Value, Vectors};
 pub use scroll::Scroll;
 pub use search::{
@@ -125,7 +127,7 @@ pub use upsert::UpsertIf;
 pub use versioned::Versioned;
 pub use vicinal_types::{
     ArrayItem, ColumnIndex, Effort, ElementType, IdType, Ids, IndexCodes, IndexEngine, IndexKind,
-    IndexLayout, IndexObjective, Metric, Nearer, RecallTarget, Replication, RowId, ScalarType,
-    ScalarValue, SegmentLimits, TenantKey, Tier, VectorType,
+    IndexLayout, IndexObjective, Metric, Nearer, Reason, RecallTarget, Replication, RowId,
+    ScalarType, ScalarValue, SegmentLimits, TenantKey, Tier, VectorType,
 };
 pub use writer::{OnExisting, Writer, WriterOptions, Written};

@@ -1,18 +1,13 @@
 //! When a call is retried, and after what delay.
 
 use crate::error::Error;
+use crate::failed::Failed;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
-use tonic::{Code, Status};
-use tonic_types::StatusExt as _;
-
-/// How the refusals of an overloaded server begin.
-const OVERLOADED: &str = "the server is overloaded";
-
-/// How the failures of a server's model begin.
-const OF_MODEL: &str = "model `";
+use tonic::Code;
+use vicinal_types::Reason;
 
 /// The number of retries and the delays between them.
 ///
@@ -32,19 +27,6 @@ pub struct Retry {
     /// The longest wait, unless the server asks for more. If that wait would end after the timeout
     /// of the call, the refusal is reported at once.
     pub wait_max: Duration,
-}
-
-/// A failure with the details that the server has sent. It converts into an [`Error`].
-#[derive(Debug, thiserror::Error)]
-#[error("{error}")]
-#[non_exhaustive]
-pub struct Failed {
-    /// The failure of the last attempt.
-    pub error: Error,
-    /// When the call may succeed, if the server said so.
-    pub retry_after: Option<Duration>,
-    /// Set if a cursor or a moment is out of reach: the earliest time in reach, in microseconds.
-    pub earliest_us: Option<i64>,
 }
 
 /// Is told of each failed attempt that is repeated, with the time that the attempt took.
@@ -105,49 +87,11 @@ impl RetryBudget {
 
     /// Says whether a failure may be retried, and counts that.
     pub(crate) fn allows(&self, failure: &Failed) -> bool {
-        let is_overload = matches!(
-            &failure.error,
-            Error::Refused { code: Code::ResourceExhausted, message } if message.starts_with(OVERLOADED)
-        );
+        let is_overload =
+            failure.reason == Reason::Overloaded && failure.error.code() == Code::ResourceExhausted;
         let most = Self::BURST * Self::CALLS_PER_RETRY;
         let spend = |spent| Some(spent + Self::CALLS_PER_RETRY).filter(|spent| *spent <= most);
         !is_overload || self.spent.fetch_update(Relaxed, Relaxed, spend).is_ok()
-    }
-}
-
-impl Failed {
-    /// The wait that a model asks for, if it limits its rate.
-    pub(crate) fn model_wait(&self) -> Option<Duration> {
-        self.retry_after
-            .filter(|_| self.is_of_model() && self.error.code() == Code::ResourceExhausted)
-    }
-
-    /// Whether the server has tried its model as often as is of use.
-    pub(crate) fn is_given_up(&self) -> bool {
-        self.is_of_model() && self.retry_after.is_none()
-    }
-
-    fn is_of_model(&self) -> bool {
-        matches!(&self.error, Error::Refused { message, .. } if message.starts_with(OF_MODEL))
-    }
-
-    pub(crate) fn new(status: &Status, address: &str) -> Self {
-        let retry_after = status.get_details_retry_info().and_then(|info| info.retry_delay);
-        let info = status.get_details_error_info().filter(|info| info.reason == "OUT_OF_REACH");
-        let earliest_us = info.and_then(|info| info.metadata.get("earliest_us")?.parse().ok());
-        Self { error: Error::from_status(status, address), retry_after, earliest_us }
-    }
-}
-
-impl From<Error> for Failed {
-    fn from(error: Error) -> Self {
-        Self { error, retry_after: None, earliest_us: None }
-    }
-}
-
-impl From<Failed> for Error {
-    fn from(failure: Failed) -> Self {
-        failure.error
     }
 }
 
@@ -165,6 +109,7 @@ impl Default for Retry {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tonic::Status;
 
     #[test]
     fn waits_double_up_to_the_limit_and_jitter_stays_in_the_upper_half() {

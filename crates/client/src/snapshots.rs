@@ -2,6 +2,7 @@
 
 use crate::connect::Client;
 use crate::error::{Error, Result};
+use crate::failed::Failed;
 use crate::link::Link;
 use crate::{convert, proto};
 use tonic::codec::Streaming;
@@ -152,7 +153,7 @@ impl Client {
         // No retries: a second attempt would report that the snapshot does not exist.
         let request = self.unhurried(proto::DeleteSnapshotRequest { store, snapshot });
         let answer = self.live_link().await?.snapshots().delete_snapshot(request).await;
-        let answer = answer.map_err(|status| Error::from_status(&status, self.address()))?;
+        let answer = answer.map_err(|status| Failed::new(&status, self.address()))?;
         Ok(answer.into_inner())
     }
 
@@ -162,7 +163,7 @@ impl Client {
         Q: prost::Message + 'static,
         A: prost::Message + Default + 'static,
     {
-        let failed = |status: Status| Error::from_status(&status, self.address());
+        let failed = |status: Status| Error::from(Failed::new(&status, self.address()));
         let mut stub = self.live_link().await?.dynamic().await.map_err(failed)?;
         let (request, path) = (self.unhurried(message), PathAndQuery::from_static(path));
         stub.server_streaming(request, path, SizedCodec::default()).await.map_err(failed)
@@ -175,7 +176,7 @@ impl Client {
         step: impl Fn(M) -> Option<Step<T>>,
         mut progress: impl FnMut(&proto::SnapshotProgress),
     ) -> Result<T> {
-        let failed = |status: Status| Error::from_status(&status, self.address());
+        let failed = |status: Status| Failed::new(&status, self.address());
         let mut answers = answers.map_err(failed)?.into_inner();
         while let Some(answer) = answers.message().await.map_err(failed)? {
             match step(answer) {

@@ -2,6 +2,7 @@
 
 use crate::collection::Collection;
 use crate::error::{Error, Result};
+use crate::failed::{Failed, detailed};
 use crate::filter::Filter;
 use crate::proto::Copies;
 use crate::rows::Rows;
@@ -61,8 +62,8 @@ impl Written {
     }
 }
 
-/// The outcome of one batch.
-type Landed = Result<(Written, Option<Copies>)>;
+/// The answer to one batch.
+type Landed = (Written, Option<Copies>);
 
 /// Gathers rows into batches and keeps several of them in flight.
 ///
@@ -79,7 +80,7 @@ pub struct Writer {
     send_after: Option<Duration>,
     /// A task for each batch, from its first row on. They are aborted before `open` is dropped,
     /// which would send its rows.
-    flying: JoinSet<Landed>,
+    flying: JoinSet<Result<Landed, Failed>>,
     /// One permit for each batch that may be in flight.
     places: Arc<Semaphore>,
     open: Option<Open>,
@@ -264,8 +265,10 @@ impl Writer {
             };
             let rows = waiting.lock().take().expect("only this task takes them");
             match on_existing {
-                OnExisting::Keep => insert(&collection, rows).await,
-                OnExisting::Replace => upsert(&collection, rows, condition, new_ids).await,
+                OnExisting::Keep => detailed(insert(&collection, rows)).await,
+                OnExisting::Replace => {
+                    detailed(upsert(&collection, rows, condition, new_ids)).await
+                }
             }
         });
     }
@@ -292,7 +295,7 @@ impl Writer {
         Ok(())
     }
 
-    fn landed(&mut self, outcome: Result<Landed, JoinError>) -> Result<()> {
+    fn landed(&mut self, outcome: Result<Result<Landed, Failed>, JoinError>) -> Result<()> {
         let (batch, copies) = match outcome {
             Ok(batch) => batch?,
             Err(error) => match error.try_into_panic() {
@@ -310,7 +313,7 @@ impl Writer {
     }
 }
 
-async fn insert(collection: &Collection, rows: Rows) -> Landed {
+async fn insert(collection: &Collection, rows: Rows) -> Result<Landed> {
     let count = rows.len() as u64;
     let answer = collection.insert(rows).await?;
     let already_there = answer.already_exists.len() as u64;
@@ -324,7 +327,7 @@ async fn upsert(
     rows: Rows,
     condition: Option<Filter>,
     new_ids: NewIds,
-) -> Landed {
+) -> Result<Landed> {
     let count = rows.len() as u64;
     let answer = collection.upsert_rows(rows, condition, new_ids).await?;
     let written = Written {

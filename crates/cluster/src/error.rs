@@ -223,13 +223,15 @@ impl From<ProposeError> for Error {
             }
             ProposeError::Empty { .. } => Self::internal(message),
             ProposeError::UnknownGroup { .. } => Self::not_found(message),
+            ProposeError::NotLeader { .. } | ProposeError::NotFresh { .. } => {
+                Self::unavailable(message)
+            }
+            // The command may be in the log, from which the next leader or the next start applies it.
             ProposeError::GroupRemoved { .. }
             | ProposeError::GroupStopped { .. }
-            | ProposeError::NotLeader { .. }
             | ProposeError::Deposed { .. }
-            | ProposeError::NotFresh { .. }
             | ProposeError::LogFailed { .. }
-            | ProposeError::Stopping => Self::unavailable(message),
+            | ProposeError::Stopping => Self::unavailable(message).in_doubt(),
         }
     }
 }

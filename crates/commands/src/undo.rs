@@ -3,7 +3,7 @@
 use serde_json::json;
 use std::time::Duration;
 use vicinal_client::proto::{Copies, Position, UndoResponse};
-use vicinal_client::{Collection, Moment, Value};
+use vicinal_client::{Collection, Moment, Reason, Value};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::FilterArgs;
@@ -112,7 +112,7 @@ pub(crate) async fn offer(
 /// Asks for an empty page of the feed. `DescribeHistory` needs a right that writers lack.
 async fn keeps_no_past(collection: &Collection) -> bool {
     let page = tokio::time::timeout(PATIENCE, collection.changes().next_page()).await;
-    matches!(page, Ok(Err(failed)) if failed.to_string().contains("history.keep_s is 0"))
+    matches!(page, Ok(Err(failed)) if failed.reason == Reason::HistoryOff)
 }
 
 fn print_command(target: &Target, positions: &[Position]) {

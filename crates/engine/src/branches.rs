@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use vicinal_shard::{Branch, Reversal};
 use vicinal_storage::Disk;
 use vicinal_tier::{Hold, Tiers};
-use vicinal_types::{Clock, CollectionId, ColumnId, Error, ErrorKind, GroupId, Result, SlotRange};
+use vicinal_types::{
+    Clock, CollectionId, ColumnId, DatabaseId, Error, ErrorKind, GroupId, Result, SlotRange,
+};
 
 /// The folder in the data directory that has a branch for each shard of each drop.
 const DROPPED_DIRECTORY: &str = "dropped";
@@ -30,6 +32,9 @@ pub(crate) struct Dropping {
     /// See [`Entry::family`](crate::catalogue::Entry::family).
     pub(crate) family: CollectionId,
     pub(crate) database: String,
+    /// It tells the database from a later one of its name. Nodes below feature level 17 leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) database_id: Option<DatabaseId>,
     pub(crate) name: String,
     pub(crate) columns: Vec<(ColumnId, String)>,
 }

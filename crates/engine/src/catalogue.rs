@@ -30,12 +30,12 @@ pub(crate) use reopen::Reopening;
 pub use schemas::texts::TextChange;
 pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use shards::{Member, Moments, Shards};
-pub use state::NotesChange;
 pub(crate) use state::{
     Birth, CatalogueCommand, CatalogueOutcome, ClusterCommand, Copies, CopiesChange,
     DatabaseCommand, Duty, Entry, FIRST_NODE, Keeper, Place, Rename, RenewalStep, ReplicaEntry,
     Restored, ShardChange, SplitStep, State,
 };
+pub use state::{NotesChange, Secrets};
 
 use crate::options::EngineOptions;
 use crate::peers::Peers;

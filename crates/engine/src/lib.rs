@@ -79,7 +79,7 @@ pub use admin::snapshot::{
 };
 pub use admin::store::{DamagedObject, NodeWarmed, StoreVerification};
 pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
-pub use catalogue::{AccessRecords, NotesChange, TextChange};
+pub use catalogue::{AccessRecords, NotesChange, Secrets, TextChange};
 pub use engine::{Engine, EngineThread};
 pub use handle::CollectionHandle;
 pub use handle::terms::{KeyQuota, Terms};
@@ -96,7 +96,7 @@ pub use peers::{
 };
 pub use reads::aggregate::{Aggregate, Aggregated, Figure, Function, Group};
 pub use reads::export::{Export, ExportPage, ExportPlace};
-pub use reads::feed::{Changed, Changes, ChangesPage, FeedStart, RowChange};
+pub use reads::feed::{Changed, Changes, ChangesPage, FeedStart, FeedVersions, RowChange};
 pub use reads::feed_cursor::FeedCursor;
 pub use reads::routes::{Consistency, ShardRoute};
 pub use reads::tenants::{ListTenants, Tenant, TenantPage};
@@ -137,7 +137,7 @@ pub use vicinal_segment::Recipe;
 pub use vicinal_segment::columns::IdRef;
 pub use vicinal_segment::columns::{multi, sparse};
 pub use vicinal_segment::key_ref;
-pub use vicinal_segment::{AnswerMemory, MemoryOptions, NameRef, Pressure, RowName};
+pub use vicinal_segment::{AnswerMemory, MemoryOptions, NameRef, Pressure, RowName, SearchMemory};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{

@@ -9,6 +9,7 @@ pub(crate) mod sights;
 
 use crate::catalogue::LiveCollection;
 use crate::options::EngineOptions;
+use crate::request::Search;
 use crate::resources::profile::Profiler;
 use crate::resources::queues::inline_nanos_max;
 use crate::resources::quotas::QuotaBook;
@@ -20,7 +21,7 @@ use vicinal_exec::Pools;
 use vicinal_filter::RowFilter;
 use vicinal_segment::{
     AnswerMemory, AnswerRoom, Answers, CompiledFilter, FilterCache, FilterKey, GroupTexts,
-    Scratches,
+    Scratches, SearchMemory, Searches,
 };
 use vicinal_segment::{Brought, Source, Wanted, bring};
 use vicinal_shard::Background;
@@ -39,6 +40,7 @@ pub(crate) struct Resources {
     pub(crate) filter_cache: Arc<FilterCache>,
     pub(crate) plans: Arc<PlanCounts>,
     pub(crate) answers: Arc<Answers>,
+    pub(crate) searches: Arc<Searches>,
     /// Bytes of group keys that running searches and aggregations hold.
     pub(crate) group_texts: Arc<AtomicU64>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -63,6 +65,7 @@ impl Resources {
             profiler: Profiler::new(options.machine),
             filter_cache: Arc::new(FilterCache::new(options.filter_cache_bytes)),
             answers: Arc::new(Answers::new(Arc::clone(background.budget()))),
+            searches: Arc::new(Searches::new(Arc::clone(background.budget()))),
             plans: Arc::default(),
             group_texts: Arc::default(),
             clock,
@@ -77,6 +80,15 @@ impl Resources {
     pub(crate) fn room(&self) -> AnswerRoom {
         let memory = AnswerMemory::new(Arc::clone(&self.answers));
         AnswerRoom::new(self.answer_bytes_max, memory)
+    }
+
+    /// The budget of one search.
+    pub(crate) fn search_memory(&self, search: &Search, cancel: Cancel) -> SearchMemory {
+        if search.partial_ok {
+            self.searches.begin_partial(cancel, Arc::clone(&self.clock))
+        } else {
+            self.searches.begin(cancel)
+        }
     }
 
     /// The ticket of a request that may need far values. The calling thread tries L1 first.

@@ -10,15 +10,18 @@ mod format;
 mod fusion;
 mod part;
 mod rounds;
+mod sizes;
 
 use std::sync::Arc;
 
+use vicinal_segment::SearchMemory;
 use vicinal_tier::Fetcher;
 use vicinal_types::{Cancel, Phase, Result, VectorInput};
 
 use self::forest::Forest;
-use self::format::Task;
+use self::format::{Reply, Task};
 use self::part::{Attempt, PartSearch};
+use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::request::explanation::Placement;
 use crate::request::trees::{Stage, StageKind, TreeAnswer, TreeSearch};
@@ -28,7 +31,19 @@ use crate::search::Threads;
 
 pub use rounds::Rounds;
 
+impl Engine {
+    /// A budget for what is built of a search outside the engine: from its request, or for its answer.
+    pub fn search_memory(&self, cancel: Cancel) -> SearchMemory {
+        self.resources().searches.begin(cancel)
+    }
+}
+
 impl CollectionHandle {
+    /// As [`Engine::search_memory`].
+    pub fn search_memory(&self, cancel: Cancel) -> SearchMemory {
+        self.engine.search_memory(cancel)
+    }
+
     /// Searches by trees. A [part](Self::part) answers only one round, whose tasks are in `round`.
     /// A cheap search runs before this returns.
     pub fn search_trees(
@@ -39,7 +54,8 @@ impl CollectionHandle {
         done: Done<TreeAnswer>,
     ) {
         let begun = PartSearch::new(self, search, cancel).and_then(|part| {
-            let tasks = part.live.shards.is_part().then(|| format::decode(round)).transpose()?;
+            let decode = || format::decode(round, &part.forest.memory);
+            let tasks = part.live.shards.is_part().then(decode).transpose()?;
             Ok((part.estimated_nanos()?, part, tasks))
         });
         let (nanos, part, mut tasks): (_, _, Option<Vec<Task>>) = match begun {
@@ -66,7 +82,16 @@ impl CollectionHandle {
     /// # Errors
     /// `Invalid` for the search.
     pub fn rounds(&self, search: TreeSearch) -> Result<Rounds> {
-        Ok(Rounds::new(Arc::new(Forest::new(self, self, search)?)))
+        self.rounds_until(search, Cancel::never())
+    }
+
+    /// The same for rounds whose own work ends when `cancel` says so.
+    ///
+    /// # Errors
+    /// `Invalid` for the search, and `Exhausted` if it needs too much memory.
+    pub fn rounds_until(&self, search: TreeSearch, cancel: Cancel) -> Result<Rounds> {
+        let memory = self.resources().search_memory(&search.common, cancel);
+        Rounds::new(Arc::new(Forest::new(self, self, search, memory)?))
     }
 
     /// Begins the rounds of a search for groups by so many dense vectors. The parts get it as it is,
@@ -103,9 +128,12 @@ fn run(
         if matches!(placement, Placement::Spread(_)) { Threads::Pool } else { Threads::One };
     part.resources.quotas.charged(&part.live.info, threads.count(), || {
         let (attempt, mut rounds) =
-            (Attempt::new(part, fetcher, threads), Rounds::new(Arc::clone(&part.forest)));
+            (Attempt::new(part, fetcher, threads), Rounds::new(Arc::clone(&part.forest))?);
         let answer = if let Some(tasks) = tasks {
-            TreeAnswer { reply: format::encode(&attempt.answer(tasks)?), ..rounds.empty() }
+            let replies = attempt.answer(tasks)?;
+            let memory = part.forest.memory.another();
+            memory.take(replies.iter().map(Reply::memory_bytes).sum())?;
+            TreeAnswer { reply: format::encode(&replies, &memory)?, ..rounds.empty() }
         } else {
             while let Some(tasks) = rounds.next_tasks()? {
                 rounds.take(vec![attempt.answer(tasks)?])?;

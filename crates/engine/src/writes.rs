@@ -286,8 +286,7 @@ fn writable<'a>(live: &LiveCollection, member: &'a Member) -> Result<&'a Arc<Sha
         Err(error) if live.shards.only().is_none() => {
             let reason =
                 format!("the whole write is refused, since shard {} says: {error}", member.group);
-            let named = Error::new(error.kind(), reason);
-            Err(error.retry_hint().into_iter().fold(named, Error::retry_after))
+            Err(error.reworded(reason))
         }
         checked => checked.map(|()| shard),
     }

@@ -16,7 +16,7 @@ use std::fmt;
 use std::ops::Add;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_types::{Cancel, Clock, Error, Stopped};
+use vicinal_types::{Cancel, Clock, Error, Reason, Stopped};
 
 /// Number of tenants that are tracked before idle ones are removed.
 const TENANTS_KEPT: usize = 64;
@@ -393,7 +393,9 @@ impl fmt::Debug for State {
 
 impl From<Overloaded> for Error {
     fn from(overloaded: Overloaded) -> Self {
-        Self::exhausted(overloaded.to_string()).retry_after(overloaded.retry_after)
+        Self::exhausted(overloaded.to_string())
+            .because(Reason::Overloaded)
+            .retry_after(overloaded.retry_after)
     }
 }
 

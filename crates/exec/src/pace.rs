@@ -4,7 +4,7 @@
 //! quota, or of a slow disk.
 
 use std::time::{Duration, Instant};
-use vicinal_types::Error;
+use vicinal_types::{Error, Reason};
 
 /// How every refusal because of load begins. Clients know them by it, and limit their retries.
 pub const OVERLOADED: &str = "the server is overloaded";
@@ -145,7 +145,9 @@ impl Pace {
 
 impl From<TooLate> for Error {
     fn from(late: TooLate) -> Self {
-        Self::exhausted(late.to_string()).retry_after(late.wait.max(RETRY_MIN))
+        Self::exhausted(late.to_string())
+            .because(Reason::Overloaded)
+            .retry_after(late.wait.max(RETRY_MIN))
     }
 }
 

@@ -21,6 +21,9 @@ const CHARACTERS_MAX: usize = 5_000_000;
 /// The first patterns of a filter get the full cache for their searches, and later ones a quarter.
 const LARGE_CACHES_MAX: usize = 8;
 
+/// The caches of a pattern grow while it is used. They are counted as so many times its own size.
+const CACHE_FACTOR: usize = 16;
+
 /// What a check may still use. An error is the message for the user.
 pub(crate) struct Allowance {
     constant_bytes: usize,
@@ -28,6 +31,8 @@ pub(crate) struct Allowance {
     compiled_bytes: usize,
     characters: usize,
     large_caches: usize,
+    /// About the memory of what the check has built.
+    pub(crate) built_bytes: usize,
 }
 
 impl Allowance {
@@ -39,6 +44,7 @@ impl Allowance {
             compiled_bytes: COMPILED_BYTES_MAX,
             characters: CHARACTERS_MAX,
             large_caches: LARGE_CACHES_MAX,
+            built_bytes: 0,
         }
     }
 
@@ -50,10 +56,12 @@ impl Allowance {
             compiled_bytes: usize::MAX,
             characters: usize::MAX,
             large_caches: LARGE_CACHES_MAX,
+            built_bytes: 0,
         }
     }
 
     pub(crate) fn take_constant(&mut self, bytes: usize) -> Result<(), String> {
+        self.built_bytes += bytes;
         take(&mut self.constant_bytes, bytes).ok_or_else(|| format!(
             "the filter takes more than {CONSTANT_BYTES_MAX} bytes with a copy of each value at each use; use a large parameter less often"
         ))
@@ -66,6 +74,7 @@ impl Allowance {
     }
 
     pub(crate) fn take_compiled(&mut self, bytes: usize) -> Result<(), String> {
+        self.built_bytes += bytes + (CACHE_FACTOR * bytes).min(limits::FILTER_PATTERN_BYTES_MAX);
         take(&mut self.compiled_bytes, bytes).ok_or_else(|| format!(
             "the patterns take more than {COMPILED_BYTES_MAX} bytes together when compiled; shorten them"
         ))

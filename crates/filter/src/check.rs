@@ -29,6 +29,21 @@ use vicinal_types::{ArrayItem, ScalarType, Schema, limits};
 /// A test of a constant that may take more steps is left to the evaluation, which has a deadline.
 const FOLDED_STEPS_MAX: usize = 1_024;
 
+/// What a filter has become.
+pub(crate) struct Planned {
+    pub(crate) plan: Plan,
+    pub(crate) words: Vec<WordTest>,
+    pub(crate) memory_bytes: usize,
+}
+
+/// What a formula or a key has become.
+pub(crate) struct Valued {
+    pub(crate) operand: Operand,
+    /// The places of the scores that it reads, among their names.
+    pub(crate) scores: Vec<usize>,
+    pub(crate) memory_bytes: usize,
+}
+
 /// Checks a filter against a schema and brings it into the form that is evaluated.
 ///
 /// # Errors
@@ -39,14 +54,14 @@ pub(crate) fn check(
     parameters: &Parameters,
     now: i64,
     allowance: Allowance,
-) -> Result<(Plan, Vec<WordTest>), FilterError> {
+) -> Result<Planned, FilterError> {
     let mut checker = Checker { allowance, ..Checker::new(expression, schema, parameters, now) };
     let plan = checker.condition(expression.root(), false)?;
     checker.check_parameters("filter")?;
-    Ok((plan, checker.words))
+    Ok(Planned { plan, words: checker.words, memory_bytes: checker.allowance.built_bytes })
 }
 
-/// Checks a formula against a schema. Also returns the places among `scores` of those that it reads.
+/// Checks a formula against a schema.
 ///
 /// # Errors
 /// At the name or operand that does not fit.
@@ -55,7 +70,7 @@ pub(crate) fn check_formula(
     schema: &Schema,
     now: i64,
     scores: &[&str],
-) -> Result<(Operand, Vec<usize>), FilterError> {
+) -> Result<Valued, FilterError> {
     let mut checker =
         Checker { scores: Some(scores), ..Checker::new(expression, schema, parameters, now) };
     let (node, operand) = (expression.root(), checker.operand(expression.root())?);
@@ -64,16 +79,16 @@ pub(crate) fn check_formula(
         return checker.fail(node.span.clone(), what);
     }
     checker.check_parameters("formula")?;
-    Ok((operand, checker.scores_read))
+    Ok(Valued { operand, scores: checker.scores_read, memory_bytes: checker.allowance.built_bytes })
 }
 
-/// Checks the key of an order. Returns what a formula does.
+/// Checks the key of an order.
 pub(crate) fn check_key(
     RowFilter { expression, parameters }: &RowFilter,
     schema: &Schema,
     now: i64,
     scores: &[&str],
-) -> Result<(Operand, Vec<usize>), FilterError> {
+) -> Result<Valued, FilterError> {
     let mut checker =
         Checker { scores: Some(scores), ..Checker::new(expression, schema, parameters, now) };
     let (node, operand) = (expression.root(), checker.operand(expression.root())?);
@@ -85,7 +100,7 @@ pub(crate) fn check_key(
         return checker.fail(node.span.clone(), what);
     }
     checker.check_parameters("key")?;
-    Ok((operand, checker.scores_read))
+    Ok(Valued { operand, scores: checker.scores_read, memory_bytes: checker.allowance.built_bytes })
 }
 
 struct Checker<'a> {

@@ -25,6 +25,7 @@ pub struct Filter {
     columns: Vec<ColumnRef>,
     lookups: Vec<Lookup>,
     words: Vec<WordTest>,
+    memory_bytes: usize,
 }
 
 impl Filter {
@@ -53,7 +54,7 @@ impl Filter {
         check::check(expression, schema, parameters, now, Allowance::of_log()).map(Self::of_plan)
     }
 
-    fn of_plan((plan, words): (Plan, Vec<WordTest>)) -> Self {
+    fn of_plan(check::Planned { plan, words, memory_bytes }: check::Planned) -> Self {
         let (mut columns, mut lookups) = (Vec::new(), Vec::new());
         let plan = plan.ordered().with_lookups(&mut |condition, is_negated| {
             lookups.push(Lookup::of(condition, is_negated)?);
@@ -62,7 +63,12 @@ impl Filter {
         plan.columns(&mut |column| columns.push(column));
         columns.sort_unstable();
         columns.dedup();
-        Self { plan, columns, lookups, words }
+        Self { plan, columns, lookups, words, memory_bytes }
+    }
+
+    /// About the memory of its operands, constants and patterns.
+    pub fn memory_bytes(&self) -> usize {
+        self.memory_bytes
     }
 
     /// Its tests for words, by the numbers of [`ColumnRef::Words`].

@@ -13,6 +13,7 @@ pub struct Formula {
     operand: Operand,
     columns: Vec<ColumnRef>,
     scores: Vec<usize>,
+    memory_bytes: usize,
 }
 
 impl Formula {
@@ -30,7 +31,7 @@ impl Formula {
         now: i64,
         scores: &[&str],
     ) -> Result<Self, FilterError> {
-        let (operand, mut scores) =
+        let check::Valued { operand, mut scores, memory_bytes } =
             check::check_formula(formula, schema, now, scores).map_err(FilterError::in_formula)?;
         let mut columns = Vec::new();
         operand.columns(&mut |column| columns.push(column));
@@ -38,7 +39,7 @@ impl Formula {
         columns.dedup();
         scores.sort_unstable();
         scores.dedup();
-        Ok(Self { operand, columns, scores })
+        Ok(Self { operand, columns, scores, memory_bytes })
     }
 
     /// The columns that are read, ascending, each once. None is a vector column or a test for words.
@@ -49,6 +50,11 @@ impl Formula {
     /// The scores that are read, by their places among the names, ascending, each once.
     pub fn scores(&self) -> &[usize] {
         &self.scores
+    }
+
+    /// About the memory of its operands, constants and patterns.
+    pub fn memory_bytes(&self) -> usize {
+        self.memory_bytes
     }
 
     /// Estimates the nanoseconds that a row takes.

@@ -29,6 +29,7 @@ pub struct OrderKey {
     columns: Vec<ColumnRef>,
     reads_score: bool,
     descends: bool,
+    memory_bytes: usize,
 }
 
 impl OrderKey {
@@ -54,12 +55,13 @@ impl OrderKey {
         }
         let key =
             RowFilter { expression: Expression::new(root)?, parameters: key.parameters.clone() };
-        let (operand, scores) = check::check_key(&key, schema, now, &[SCORE])?;
+        let check::Valued { operand, scores, memory_bytes } =
+            check::check_key(&key, schema, now, &[SCORE])?;
         let mut columns = Vec::new();
         operand.columns(&mut |column| columns.push(column));
         columns.sort_unstable();
         columns.dedup();
-        Ok(Self { operand, columns, reads_score: !scores.is_empty(), descends })
+        Ok(Self { operand, columns, reads_score: !scores.is_empty(), descends, memory_bytes })
     }
 
     /// The columns that it reads, each once.
@@ -70,6 +72,11 @@ impl OrderKey {
     /// Whether it reads the score.
     pub fn reads_score(&self) -> bool {
         self.reads_score
+    }
+
+    /// About the memory of its operands, constants and patterns.
+    pub fn memory_bytes(&self) -> usize {
+        self.memory_bytes
     }
 
     /// Estimates the nanoseconds that a row takes.

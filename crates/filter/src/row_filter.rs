@@ -52,6 +52,25 @@ impl RowFilter {
         outcome.map_err(|what| FilterError::new(self.expression.text(), 0..0, what))
     }
 
+    /// About the memory of its text, its tree and its parameters.
+    pub fn memory_bytes(&self) -> usize {
+        let mut bytes = size_of::<Self>() + self.expression.text().len();
+        self.expression.root().visit(&mut |kind| {
+            bytes += size_of::<Node>()
+                + match kind {
+                    NodeKind::Column(name) | NodeKind::Parameter(name) => {
+                        name.len().next_multiple_of(8)
+                    }
+                    NodeKind::Value(value) => bytes_of(value),
+                    NodeKind::Call(_, operands) => {
+                        size_of::<Node>() * (operands.capacity() - operands.len())
+                    }
+                };
+        });
+        let parameters = self.parameters.iter().map(|(name, value)| name.len() + bytes_of(value));
+        bytes + size_of::<Node>() * self.parameters.capacity() + parameters.sum::<usize>()
+    }
+
     /// A key that is equal for filters with the same expression and parameters.
     pub fn key(&self) -> String {
         let values = self.parameters.iter().map(|(name, value)| format!("\n{name} = {value}"));

@@ -35,7 +35,7 @@ impl fmt::Display for Value {
         match self {
             Self::Bool(value) => value.fmt(f),
             Self::Int(value) => value.fmt(f),
-            Self::Float(value) => write!(f, "{value:?}"),
+            Self::Float(value) => f.write_str(&vicinal_types::frozen::float(*value)),
             Self::Text(text) => quote(text, f),
             Self::Timestamp(micros) => match time::print_timestamp(*micros) {
                 Some(text) => write!(f, "timestamp'{text}'"),
@@ -56,16 +56,22 @@ impl fmt::Display for Value {
 
 fn quote(text: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     f.write_str("'")?;
-    for c in text.chars() {
+    let mut rest = text;
+    // A parameter may have megabytes, so what needs no escape is written in one piece.
+    while let Some((at, c)) =
+        rest.char_indices().find(|(_, c)| matches!(c, '\'' | '\\') || c.is_control())
+    {
+        f.write_str(&rest[..at])?;
+        rest = &rest[at + c.len_utf8()..];
         match c {
             '\'' | '\\' => write!(f, "\\{c}")?,
             '\n' => f.write_str("\\n")?,
             '\t' => f.write_str("\\t")?,
             '\r' => f.write_str("\\r")?,
-            c if c.is_control() => write!(f, "\\u{{{:x}}}", u32::from(c))?,
-            c => write!(f, "{c}")?,
+            c => write!(f, "\\u{{{:x}}}", u32::from(c))?,
         }
     }
+    f.write_str(rest)?;
     f.write_str("'")
 }
 

@@ -7,8 +7,10 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use vicinal_api::v1::{self, value::Kind};
-use vicinal_types::{Error, PlainJson, Result};
+use vicinal_types::limits::{FACETS_MAX, RANGE_BOUNDS_MAX};
+use vicinal_types::{Error, Result};
 
+use crate::lists::Bounded;
 use crate::names::{AnyCase, shown};
 use crate::stage::condition;
 
@@ -28,9 +30,9 @@ pub enum Facet {
 pub struct FacetOptions {
     column: String,
     /// Ascending numbers or timestamps. The ranges before, between and behind them are counted.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "bounds")]
     #[schemars(with = "Vec<crate::schemas::AnyValue>")]
-    bounds: Vec<PlainJson>,
+    bounds: Vec<Bound>,
     /// The most values. Default: 10.
     #[serde(default)]
     limit: u32,
@@ -50,6 +52,11 @@ pub enum GroupOrder {
 
 struct Either;
 
+/// A number or a timestamp.
+struct Bound(Kind);
+
+struct AnyBound;
+
 impl GroupOrder {
     /// Its number in a message.
     pub fn number(given: Option<AnyCase<Self>>) -> i32 {
@@ -62,6 +69,18 @@ impl GroupOrder {
 }
 
 impl Facet {
+    /// Reads the facets of a search, or the keys of its order.
+    ///
+    /// # Errors
+    /// At the first one that is too many.
+    pub fn read_list<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+        from: D,
+    ) -> Result<Vec<T>, D::Error> {
+        let refusal =
+            || format!("a search has at most {FACETS_MAX} facets, and as many keys in `order_by`");
+        Bounded::<T> { max: FACETS_MAX, count: |_| 1, refusal }.read(from)
+    }
+
     /// Its filter.
     pub fn filter(&self) -> Option<&str> {
         if let Self::Options(options) = self { options.filter.as_deref() } else { None }
@@ -70,31 +89,18 @@ impl Facet {
     /// Its message, with those of the parameters that its filter names.
     ///
     /// # Errors
-    /// `Invalid` for a unit of time or a bound.
+    /// `Invalid` for a unit of time.
     pub fn message(&self, parameters: &HashMap<String, v1::FilterValue>) -> Result<v1::Facet> {
         let options = match self {
             Self::Column(column) => &FacetOptions { column: column.clone(), ..Default::default() },
             Self::Options(options) => options,
         };
-        let bound = |PlainJson(bound): &PlainJson| {
-            let text = || {
-                bound.as_str().map(|text| {
-                    text.parse().map_or_else(|_| Kind::StringValue(text.to_owned()), Kind::IntValue)
-                })
-            };
-            let kind = bound
-                .as_i64()
-                .map(Kind::IntValue)
-                .or(bound.as_f64().map(Kind::DoubleValue))
-                .or_else(text);
-            kind.map(|kind| v1::Value { kind: Some(kind) })
-                .ok_or_else(|| Error::invalid("a bound is a number or a timestamp"))
-        };
+        let bound = |Bound(kind): &Bound| v1::Value { kind: Some(kind.clone()) };
         let v1::GroupColumn { column, time_unit } = group_column(&options.column)?;
         Ok(v1::Facet {
             column,
             time_unit,
-            bounds: options.bounds.iter().map(bound).collect::<Result<_>>()?,
+            bounds: options.bounds.iter().map(bound).collect(),
             limit: options.limit,
             order: GroupOrder::number(options.order),
             filter: options.filter.as_ref().map(|text| condition(text, parameters)),
@@ -122,6 +128,41 @@ impl<'de> Visitor<'de> for Either {
     fn visit_map<A: MapAccess<'de>>(self, keys: A) -> Result<Facet, A::Error> {
         Deserialize::deserialize(MapAccessDeserializer::new(keys)).map(Facet::Options)
     }
+}
+
+impl<'de> Deserialize<'de> for Bound {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_any(AnyBound).map(Self)
+    }
+}
+
+impl Visitor<'_> for AnyBound {
+    type Value = Kind;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a number or a timestamp")
+    }
+
+    fn visit_i64<E: serde::de::Error>(self, number: i64) -> Result<Kind, E> {
+        Ok(Kind::IntValue(number))
+    }
+
+    fn visit_u64<E: serde::de::Error>(self, number: u64) -> Result<Kind, E> {
+        Ok(i64::try_from(number).map_or(Kind::DoubleValue(number as f64), Kind::IntValue))
+    }
+
+    fn visit_f64<E: serde::de::Error>(self, number: f64) -> Result<Kind, E> {
+        Ok(Kind::DoubleValue(number))
+    }
+
+    fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Kind, E> {
+        Ok(text.parse().map_or_else(|_| Kind::StringValue(text.to_owned()), Kind::IntValue))
+    }
+}
+
+fn bounds<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Bound>, D::Error> {
+    let refusal = || format!("a facet has at most {RANGE_BOUNDS_MAX} bounds");
+    Bounded::<Bound> { max: RANGE_BOUNDS_MAX, count: |_| 1, refusal }.read(from)
 }
 
 /// Parts `name(column)`, with the name in capitals.

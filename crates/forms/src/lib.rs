@@ -8,6 +8,7 @@
 
 mod declaration;
 mod facet;
+mod lists;
 mod names;
 mod ranking;
 pub mod schemas;
@@ -17,4 +18,7 @@ pub use declaration::Declaration;
 pub use facet::{Facet, FacetOptions, GroupOrder, applied, group_column};
 pub use names::{AnyCase, SHOWN_MAX, at, shown};
 pub use ranking::Ranking;
-pub use stage::{Diverse, Fusion, Likeness, Stage, Values, condition, effort_of, parameter_names};
+pub use stage::{
+    Diverse, Fusion, Likeness, Stage, Values, condition, condition_bytes, effort_of,
+    parameter_names,
+};

@@ -4,13 +4,15 @@ mod choices;
 
 pub use choices::{Diverse, Fusion, Likeness};
 
+use crate::lists::Bounded;
 use crate::names::{AnyCase, at};
 use crate::schemas::{Examples, Id, Parameters, Vector};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use std::collections::HashMap;
 use std::path::PathBuf;
 use vicinal_api::v1::{self, query::Kind, search_params::EffortKind};
+use vicinal_types::limits::STAGES_MAX;
 use vicinal_types::{Error, Result};
 
 // The keys of all kinds are in one struct, so that a reader of YAML can name the line of a wrong one.
@@ -85,6 +87,7 @@ pub struct Stage<V, I> {
     /// The columns that it reads. Default: those of the text index.
     pub columns: Vec<String>,
     /// The stages whose rows it scores.
+    #[serde(deserialize_with = "inputs")]
     #[schemars(with = "Vec<Stage<(), ()>>")]
     pub inputs: Vec<Stage<V, I>>,
     /// A condition for this stage and its inputs.
@@ -262,6 +265,19 @@ impl<V, I> Stage<V, I> {
     }
 }
 
+/// Reads the inputs of a stage, and no more of them than a tree may have.
+fn inputs<'de, D, V, I>(from: D) -> Result<Vec<Stage<V, I>>, D::Error>
+where
+    D: Deserializer<'de>,
+    Stage<V, I>: Deserialize<'de>,
+{
+    fn count<V, I>(top: &Stage<V, I>) -> usize {
+        1 + top.inputs.iter().map(count).sum::<usize>()
+    }
+    let refusal = || format!("a tree has at most {STAGES_MAX} stages");
+    Bounded::<Stage<V, I>> { max: STAGES_MAX - 1, count, refusal }.read(from)
+}
+
 /// The effort that at most one of three keys gives.
 ///
 /// # Errors
@@ -286,6 +302,23 @@ pub fn condition(text: &str, all: &HashMap<String, v1::FilterValue>) -> v1::Filt
     let named = names.into_iter().filter_map(|name| all.get_key_value(name));
     let parameters = named.map(|(name, value)| (name.clone(), value.clone())).collect();
     v1::Filter { form: Some(v1::filter::Form::Text(text.to_owned())), parameters }
+}
+
+/// About the memory of that [`condition`], whose message has its own copy of each parameter.
+pub fn condition_bytes(text: &str, all: &HashMap<String, v1::FilterValue>) -> usize {
+    fn value_bytes(value: &v1::FilterValue) -> usize {
+        size_of::<v1::FilterValue>()
+            + match &value.kind {
+                Some(v1::filter_value::Kind::StringValue(text)) => text.len(),
+                Some(v1::filter_value::Kind::ListValue(list)) => {
+                    list.values.iter().map(value_bytes).sum()
+                }
+                Some(_) | None => 0,
+            }
+    }
+    let names: std::collections::BTreeSet<_> = parameter_names(text).collect();
+    let bytes = |name: &str| Some(size_of::<String>() + name.len() + value_bytes(all.get(name)?));
+    text.len() + names.into_iter().filter_map(bytes).sum::<usize>()
 }
 
 /// The `{names}` in a filter or a formula.

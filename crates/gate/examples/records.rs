@@ -23,6 +23,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut queue = records.views.traces.take_receiver().ok_or("the queue is taken")?;
     let remote = Arc::new(Remote {
         has_caller: true.into(),
+        hold: Default::default(),
         address: "127.0.0.1:0".parse()?,
         skips_tls: false,
         certificate: None,

@@ -9,6 +9,7 @@ mod credentials;
 mod first_start;
 mod hashing;
 mod lease;
+mod sessions;
 mod store;
 
 pub use lease::{Lease, Tokens};
@@ -20,6 +21,7 @@ use hashing::Hashing;
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
 use lease::Leases;
+use sessions::Sessions;
 use std::sync::Arc;
 use std::time::Duration;
 use store::Store;
@@ -38,6 +40,7 @@ pub struct Auth {
     /// Hashes passwords.
     pub hashing: Hashing,
     store: Store,
+    sessions: Arc<Sessions>,
     leases: Leases,
     tokens: Option<Arc<Watched<TokenVerifier>>>,
     clock: Arc<dyn Clock>,
@@ -63,6 +66,7 @@ impl Auth {
     /// Reads users and keys, and applies a pending reset. This blocks.
     pub fn open(config: &Config, parts: AuthParts) -> Result<Self> {
         let AuthParts { engine, records, tokens, clock } = parts;
+        let sessions = Arc::new(Sessions::new(engine.clone()));
         let store = Store::open(engine)?;
         for entry in first_start::prepare(&store, config, clock.unix_micros())? {
             drop(records.audit.write(entry));
@@ -72,6 +76,7 @@ impl Auth {
             records,
             hashing,
             store,
+            sessions,
             leases: Leases::default(),
             tokens,
             clock,
@@ -109,7 +114,9 @@ impl Auth {
         if self.may_be_behind(record, &found) {
             // Boxed, so that other requests do not carry the state of this wait.
             let newer = Box::pin(self.newer_than(&registry, record, &found)).await;
-            if let Some(newer) = newer.inspect_err(|error| turn_away(error.message()))? {
+            let newer = newer.inspect_err(|error| turn_away(error.message()))?;
+            // The secrets of cookies change apart from the registry.
+            if let Some(newer) = newer.or(is_by_cookie(headers).then_some(registry)) {
                 found = Box::pin(self.principal(newer, record, headers)).await;
             }
         }
@@ -121,7 +128,7 @@ impl Auth {
             record.facts.lock().claimed = claimed;
         })?;
         let principal = record.principal.get_or_init(|| principal);
-        if headers.get(AUTHORIZATION).is_some_and(|of| of.as_bytes().starts_with(b"Cookie ")) {
+        if is_by_cookie(headers) {
             record.facts.lock().is_by_cookie = true;
         }
         check_need(principal, record.rpc.requirement())?;
@@ -222,7 +229,9 @@ impl Auth {
         };
         match Credentials::parse(header).ok_or(Refusal::Malformed)? {
             Credentials::Key(text) => registry.caller_of_key(text, now_us),
-            Credentials::Cookie(text) => registry.caller_of_cookie(text, now_us),
+            Credentials::Cookie(text) => {
+                registry.caller_of_cookie(text, &self.sessions.keys(), now_us)
+            }
             Credentials::Token(text) => {
                 let tokens = self.tokens.as_ref();
                 let tokens =
@@ -239,6 +248,10 @@ impl Auth {
             }
         }
     }
+}
+
+fn is_by_cookie(headers: &HeaderMap) -> bool {
+    headers.get(AUTHORIZATION).is_some_and(|header| header.as_bytes().starts_with(b"Cookie "))
 }
 
 pub(crate) fn check_need(principal: &Principal, need: Requirement) -> Result<()> {

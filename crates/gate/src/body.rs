@@ -17,7 +17,7 @@ use std::time::Duration;
 use tokio::time::Sleep;
 use tonic::Status;
 use vicinal_transport::status::status;
-use vicinal_types::{Error, limits};
+use vicinal_types::{Error, Reason, limits};
 
 /// A response from tonic.
 pub type Response = http::Response<tonic::body::Body>;
@@ -144,7 +144,7 @@ impl Charge {
         let error = Error::exhausted(format!(
             "requests in flight hold {before} bytes, and {reason}; try again later"
         ));
-        Err(if own > max { error } else { error.retry_after(RETRY_AFTER) })
+        Err(if own > max { error } else { error.because(Reason::Busy).retry_after(RETRY_AFTER) })
     }
 }
 

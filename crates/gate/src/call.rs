@@ -11,6 +11,7 @@ use crate::shapes::{Shape, Shapes, Weight};
 use crate::turns::Turns;
 use crate::watch::look;
 use bytes::Bytes;
+use std::fmt::Display;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -27,6 +28,9 @@ pub const ATTEMPTS_MAX: usize = 32;
 
 /// A shorter message builds less than a megabyte, and is not looked at.
 const UNWEIGHED_BYTES_MAX: usize = 2 << 10;
+
+/// An audit line counts what it cannot name in so many bytes. That is about a thousand collections.
+const DETAIL_BYTES_MAX: usize = 32 << 10;
 
 /// The gate's state for one request.
 ///
@@ -227,6 +231,25 @@ impl Call {
     pub fn note(&self, kind: &'static str, name: &str) {
         let name = if check_object_name(kind, name).is_ok() { name } else { "?" };
         self.record().facts.lock().detail = Some(format!("{kind} {name}"));
+    }
+
+    /// Adds something that the request acts on to its line in the audit log.
+    pub fn add_detail(&self, part: impl Display) {
+        self.add_details([part]);
+    }
+
+    /// Adds several, or none.
+    pub fn add_details(&self, parts: impl IntoIterator<Item: Display>) {
+        let mut parts = parts.into_iter();
+        let mut facts = self.record().facts.lock();
+        while let Some(part) = parts.next() {
+            let detail = facts.detail.get_or_insert_default();
+            let mut text = part.to_string();
+            if detail.len() + text.len() > DETAIL_BYTES_MAX {
+                text = format!("and {} more", 1 + parts.by_ref().count());
+            }
+            detail.extend([if detail.is_empty() { "" } else { ", " }, &text]);
+        }
     }
 
     /// Notes how many rows were written or returned.

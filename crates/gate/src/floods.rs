@@ -6,6 +6,9 @@
 //! A *flood* is the gRPC requests that are [alike](Likeness), once a queue has refused one of them. It
 //! may have as many in flight as it had then. Further ones are refused unread. The limit rises with
 //! every answer, until a queue refuses again. So the queues alone decide how much is too much.
+//!
+//! Writes are large, so receiving them costs much even then. A connection whose write is refused here is
+//! not read for a moment. Flow control holds its sender back, and one read takes what has gathered.
 
 mod likeness;
 #[cfg(test)]
@@ -13,14 +16,14 @@ mod tests;
 
 use crate::rpc::Rpc;
 use http::HeaderMap;
-use likeness::Likeness;
+use likeness::{Glimpse, Likeness};
 use metrics::Counter;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use vicinal_multiplex::Prepared;
+use vicinal_multiplex::{PREFIX_BYTES, Prepared, whole_message};
 use vicinal_transport::Remote;
 use vicinal_types::Clock;
 
@@ -36,6 +39,13 @@ const LIMIT_MIN: usize = 2;
 /// After a queue has refused a request, it is not asked about a like one for so long. That bounds the
 /// cost of a flood that has nothing in flight, because others fill the queue.
 const PAUSE: Duration = Duration::from_millis(2);
+
+/// A connection is held back for one in so many parts of its refused write's time. The queues do not see
+/// that wait, and may themselves take three quarters.
+const HOLD_ONE_IN: u32 = 8;
+
+/// It is never held back for longer, since other requests may share it.
+const HOLD_MAX: Duration = Duration::from_millis(125);
 
 pub(crate) struct Floods {
     clock: Arc<dyn Clock>,
@@ -82,6 +92,16 @@ pub(crate) struct Member<'a> {
     likeness: Option<u64>,
 }
 
+/// As much of a message as tells its flood, from the first frame of its body if that is here. A write is
+/// judged before its rows arrive, and by its headers alone if its start is missing or compressed.
+pub(crate) fn arrived(rpc: Rpc, frame: Option<&[u8]>) -> Option<&[u8]> {
+    if !rpc.writes_rows() {
+        return whole_message(frame?);
+    }
+    let plain = frame.filter(|frame| frame.first() == Some(&0));
+    Some(plain.and_then(|frame| frame.get(PREFIX_BYTES..)).unwrap_or_default())
+}
+
 impl Floods {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         let now = clock.now();
@@ -90,7 +110,7 @@ impl Floods {
     }
 
     /// Lets a request in, unless its flood is at its limit. Reads that other nodes forward always pass.
-    /// So does one whose `message` is not here as a whole.
+    /// So does one whose `message` has not [`arrived`].
     pub(crate) fn enter<'a>(
         &self,
         rpc: Rpc,
@@ -102,17 +122,21 @@ impl Floods {
             && self.likeness.knows(rpc)
             && remote.node.is_none();
         let message = is_watched.then(message).flatten();
-        let likeness = message.and_then(|message| self.likeness.of(rpc, remote, headers, message));
-        if let Some(likeness) = likeness {
+        let glimpse = message.and_then(|message| self.likeness.of(rpc, remote, headers, message));
+        if let Some(Glimpse { hash, time }) = glimpse {
             let (now, mut state) = (self.clock.now(), self.state.lock());
             if now > state.swept_at + KEPT_FOR {
                 state.floods.retain(|_, flood| flood.in_flight > 0 || flood.limit(now).is_some());
                 state.swept_at = now;
                 self.is_alert.store(now <= state.refused_at + KEPT_FOR, Ordering::Relaxed);
             }
-            state.floods.entry(likeness).or_default().enter(now)?;
+            let entered = state.floods.entry(hash).or_default().enter(now);
+            if entered.is_err() && rpc.writes_rows() {
+                remote.hold.ask(time.map_or(HOLD_MAX, |time| HOLD_MAX.min(time / HOLD_ONE_IN)));
+            }
+            entered?;
         }
-        Ok(Member { floods: self, likeness })
+        Ok(Member { floods: self, likeness: glimpse.map(|glimpse| glimpse.hash) })
     }
 }
 

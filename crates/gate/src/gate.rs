@@ -15,7 +15,7 @@ use crate::belonging::Belonging;
 use crate::body::{Budget, Charge, Held, Metered, RETRY_AFTER, Response};
 use crate::call::Context;
 use crate::ended::{WORK, micros, phases_out, plan_out};
-use crate::floods::{Floods, Member, Refusal};
+use crate::floods::{Floods, Member, Refusal, arrived};
 use crate::forward_header::TOOK_US;
 use crate::peeked::Peeked;
 use crate::record::{Record, Views};
@@ -41,11 +41,13 @@ use tonic::{Code, Status};
 use vicinal_api::v1;
 use vicinal_config::Config;
 use vicinal_engine::{Engine, KeyQuota, OVERLOADED};
-use vicinal_multiplex::{Prepared, grpc_timeout, whole_message};
+use vicinal_multiplex::{Prepared, grpc_timeout};
 use vicinal_observe::Tag;
 use vicinal_transport::Remote;
-use vicinal_transport::status::{code_name, corrected, error_of, is_ours, panic_text, status};
-use vicinal_types::{Error, ErrorKind, Phase, SystemClock};
+use vicinal_transport::status::{
+    code_name, corrected, error_of, has_reason, is_ours, panic_text, status,
+};
+use vicinal_types::{Error, ErrorKind, Phase, Reason, SystemClock};
 
 /// A response that holds its request's in-flight slot until it is sent.
 pub type HeldResponse = http::Response<HeldBody>;
@@ -145,7 +147,7 @@ impl Gate {
         let (head, mut body) = request.into_parts();
         let peeked = &mut body;
         let member = match self
-            .enter_flood(rpc, &remote, &head.headers, move || whole_message({ peeked }.peek()?))
+            .enter_flood(rpc, &remote, &head.headers, move || arrived(rpc, { peeked }.peek()))
         {
             Ok(member) => member,
             Err(refusal) => return turned_away(&refusal),
@@ -188,7 +190,8 @@ impl Gate {
     /// in each refusal's headers.
     fn refusal(&self, rpc: Rpc, of_queue: &Status) -> Refusal {
         let wait = error_of(of_queue).and_then(|error| error.retry_hint()).unwrap_or(RETRY_AFTER);
-        let refusal = status(&Error::exhausted(OVERLOADED).retry_after(wait));
+        let refusal =
+            status(&Error::exhausted(OVERLOADED).because(Reason::Overloaded).retry_after(wait));
         let [requests, errors] = self.auth.records.requests.refusals(rpc);
         let of_clients = Views::client_requests(rpc, Code::ResourceExhausted);
         let headers = refusal.into_http::<()>().into_parts().0.headers;
@@ -356,9 +359,9 @@ impl Gate {
         );
         // UNAVAILABLE makes the node that forwarded it ask another replica.
         if record.forwarded.is_some() {
-            return Err(Status::unavailable(text));
+            return Err(status(&Error::unavailable(text).because(Reason::Overloaded)));
         }
-        Err(status(&Error::exhausted(text).retry_after(RETRY_AFTER)))
+        Err(status(&Error::exhausted(text).because(Reason::Overloaded).retry_after(RETRY_AFTER)))
     }
 
     /// Audits, counts and logs an answer.
@@ -465,7 +468,7 @@ fn turned_away(refusal: &Refusal) -> HeldResponse {
 
 /// Whether a request was refused because of the load.
 fn is_shed(status: &Status) -> bool {
-    status.code() == Code::ResourceExhausted && status.message().contains(OVERLOADED)
+    status.code() == Code::ResourceExhausted && has_reason(status, Reason::Overloaded)
 }
 
 /// The 16 digits of a request id.

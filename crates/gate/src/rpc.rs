@@ -139,6 +139,7 @@ const TABLE: &[Row] = &[
     unary("Access.RevokeRight", OnEverything(Admin), ChangesAccess),
     unary("Access.DropRole", OnEverything(Admin), ChangesAccess),
     unary("Access.ListRoles", OnEverything(Admin), Reads),
+    unary("Access.EndSessions", OnEverything(Admin), ChangesAccess),
 ];
 
 const fn unary(name: &'static str, requirement: Requirement, effect: Effect) -> Row {

@@ -9,9 +9,8 @@ use prost::Message as _;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tonic::{Code, Status};
-use tonic_types::StatusExt as _;
-use vicinal_transport::status::{code_name, http_status, status};
-use vicinal_types::Error;
+use vicinal_transport::status::{code_name, facts_of, http_status, status};
+use vicinal_types::{Error, Reason};
 
 /// Why a request failed.
 #[derive(Serialize, JsonSchema)]
@@ -21,6 +20,13 @@ pub(crate) struct Failure {
     code: String,
     /// The cause, and the way out.
     message: String,
+    /// A stable name for the cause, such as `OVERLOADED`. It is `OTHER` if the code says all.
+    reason: String,
+    /// Whether a write may have taken effect, or still may, also in part. It says nothing of a read.
+    may_be_applied: bool,
+    /// The milliseconds after which the same request may succeed, if the server knows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retry_after_ms: Option<u32>,
     /// Further facts, as encoded protobuf messages.
     details: Vec<Detail>,
     /// If a cursor or a moment is out of reach: the earliest time in reach, in microseconds since 1970.
@@ -47,9 +53,16 @@ impl Failure {
         });
         // Connect spells one name in its own way.
         let code = code_name(status.code()).to_lowercase().replace("cancelled", "canceled");
-        let earliest_us =
-            status.get_details_error_info().and_then(|mut of| of.metadata.remove("earliest_us"));
-        Self { code, message: status.message().to_owned(), details: details.collect(), earliest_us }
+        let facts = facts_of(status);
+        Self {
+            code,
+            message: status.message().to_owned(),
+            reason: facts.reason.name().to_owned(),
+            may_be_applied: facts.may_be_applied,
+            retry_after_ms: facts.retry_after_ms(),
+            details: details.collect(),
+            earliest_us: facts.earliest_micros.map(|micros| micros.to_string()),
+        }
     }
 }
 
@@ -68,9 +81,7 @@ pub(crate) fn refused(code: StatusCode, error: &Error) -> Response {
 pub(crate) fn failed(status: &Status) -> Response {
     let mut response = reply::json(reply::to_json(&Failure::of(status)));
     *response.status_mut() = http_status(status.code());
-    let hint = status.get_details_retry_info().and_then(|info| info.retry_delay);
-    let passes = status.code() == Code::Unavailable || status.message().contains("try again");
-    if let Some(seconds) = hint.map(|wait| wait.as_secs() + 1).or(passes.then_some(1)) {
+    if let Some(seconds) = retry_after_s(status) {
         response.headers_mut().insert(RETRY_AFTER, seconds.into());
     }
     if status.code() == Code::Unauthenticated {
@@ -78,4 +89,15 @@ pub(crate) fn failed(status: &Status) -> Response {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
     response
+}
+
+/// The header `Retry-After`. It says one second if waiting helps and the time is unknown.
+fn retry_after_s(status: &Status) -> Option<u64> {
+    let facts = facts_of(status);
+    let is_transient = status.code() == Code::Unavailable
+        || matches!(facts.reason, Reason::Overloaded | Reason::Busy | Reason::ModelFailed);
+    // Conflicts in the catalogue come out of the log as a kind and a sentence, and keep the header
+    // that they were released with.
+    let is_released = facts.reason == Reason::Other && status.message().contains("try again");
+    facts.retry_after.map(|wait| wait.as_secs() + 1).or((is_transient || is_released).then_some(1))
 }

@@ -1,5 +1,6 @@
 //! The handlers of all RPCs, by their messages' types and by their encoded messages.
 
+use crate::costs::SMALL_ANSWER_BYTES;
 use crate::messages;
 use crate::reply::{Reply, Work, aside};
 use prost::Message;
@@ -70,9 +71,18 @@ impl Door for Handlers {
     {
         self.add(rpc, handler, |method| {
             Box::new(move |service, call, encoded| {
-                let (work, method) = (handler(service, call, decoded(encoded)?), method.clone());
+                let (work, method) =
+                    (handler(Arc::clone(&service), call, decoded(encoded)?), method.clone());
                 Ok(Box::pin(async move {
-                    let text = line(&method, &work.await?.encode_to_vec())?;
+                    let encoded = work.await?.encode_to_vec();
+                    let text = if encoded.len() > SMALL_ANSWER_BYTES {
+                        let memory = service.door_memory();
+                        aside(encoded.len(), || {
+                            messages::decode_charged(method.output(), &encoded, &memory)
+                        })?
+                    } else {
+                        line(&method, &encoded)?
+                    };
                     let has_vectors = memchr::memmem::find(&text, b"\"packed\":").is_some();
                     Ok(Reply::Json { text: text.into(), has_vectors })
                 }))

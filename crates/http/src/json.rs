@@ -139,13 +139,17 @@ impl<'a> Keys<'a> {
 
     /// The request's own timeout, if it names a valid one. The key is not taken.
     pub(crate) fn timeout(&self) -> Option<Duration> {
-        let (_, value) = self.left.iter().find(|(key, _)| key == "timeout_ms")?;
-        value
+        self.peek("timeout_ms")?
             .get()
             .parse()
             .ok()
             .filter(|ms: &u32| *ms > 0)
             .map(|ms| Duration::from_millis(ms.into()))
+    }
+
+    /// The value of a key, which is not taken.
+    pub(crate) fn peek(&self, name: &str) -> Option<&'a RawValue> {
+        self.left.iter().find(|(key, _)| key == name).map(|(_, value)| *value)
     }
 
     /// Reads the keys that are fields of `T`.
@@ -210,6 +214,17 @@ pub(crate) fn raw(value: &impl serde::Serialize) -> Raw {
 /// Reads a value of a known type.
 pub(crate) fn read<'a, T: Deserialize<'a>>(value: &'a RawValue) -> Result<T, String> {
     T::deserialize(value).map_err(|error| reason(&error))
+}
+
+/// The same for one that stands at `place`. A fault names its own place within that.
+pub(crate) fn read_at<T: DeserializeOwned>(value: &RawValue, place: &str) -> Result<T> {
+    spend(value.get().len())?;
+    T::deserialize(value).or_else(|_| serde_path_to_error::deserialize(value)).map_err(|error| {
+        let path = described(error.path());
+        let dot = if path.is_empty() || path.starts_with('[') { "" } else { "." };
+        let path = format!("{place}{dot}{path}");
+        at(&path, reason(error.inner()) + wording::example(&path))
+    })
 }
 
 /// The items of an array, of which there may be `max`.

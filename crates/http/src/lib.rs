@@ -19,6 +19,7 @@
 mod browsers;
 mod console;
 mod content;
+mod costs;
 mod door;
 mod failure;
 mod handlers;

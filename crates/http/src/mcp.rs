@@ -11,7 +11,7 @@ use crate::passage::{Errand, Passage};
 use crate::reply::{self, Body, Response};
 use http::header::CONTENT_LENGTH;
 use http::{HeaderMap, Request, StatusCode};
-use inside::{Inside, message_of};
+use inside::{Inside, ToolError};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -137,7 +137,9 @@ impl Mcp {
         }
         // Clients show the gate's reason only in this form.
         let (mut parts, body) = response.into_parts();
-        let fault = Fault::new(parts.status, MALFORMED, message_of(body).await);
+        let ToolError { message, fields } = ToolError::read(body).await;
+        let fault =
+            Fault(parts.status, json!({ "code": MALFORMED, "message": message, "data": fields }));
         parts.headers.remove(CONTENT_LENGTH);
         Response::from_parts(parts, envelope(None, Err(fault)).into_body())
     }
@@ -205,7 +207,7 @@ impl Mcp {
             other => return Err(no_method(StatusCode::NOT_FOUND, other)),
         };
         result["resultType"] = "complete".into();
-        result["_meta"] = json!({ "io.modelcontextprotocol/serverInfo": server_info() });
+        result["_meta"]["io.modelcontextprotocol/serverInfo"] = server_info();
         Ok(result)
     }
 
@@ -222,10 +224,14 @@ impl Mcp {
             let text = format!("there is no tool {:?}; {reason}", shown(&params.name));
             return Err(Fault::new(StatusCode::OK, WRONG_PARAMS, text));
         };
-        let outcome = tool.call(params.arguments.as_deref(), inside).await;
-        let is_error = outcome.is_err();
-        let text = outcome.unwrap_or_else(|reason| reason);
-        Ok(json!({ "content": [{ "type": "text", "text": text }], "isError": is_error }))
+        Ok(match tool.call(params.arguments.as_deref(), inside).await {
+            Ok(text) => json!({ "content": [{ "type": "text", "text": text }], "isError": false }),
+            Err(ToolError { message, fields }) => json!({
+                "content": [{ "type": "text", "text": message }],
+                "isError": true,
+                "_meta": { "vicinal/error": fields },
+            }),
+        })
     }
 }
 

@@ -1,6 +1,7 @@
 //! The messages of gRPC as JSON, by their descriptors.
 
 use crate::content::Watched;
+use crate::costs::{broken, charge_dynamic, charged_json};
 use crate::json::{Parts, described, parse_error};
 use prost::Message;
 use prost_reflect::{
@@ -10,6 +11,7 @@ use serde::{Serialize, Serializer};
 use std::io::BufReader;
 use std::sync::LazyLock;
 use vicinal_gate::{LONG_BYTES, Rpc, look};
+use vicinal_service::SearchMemory;
 use vicinal_types::{Error, Result};
 
 /// So many values take some tens of milliseconds. A body with more is read through [`Watched`], which is slower.
@@ -114,14 +116,32 @@ fn parse<'a>(
     Ok(message)
 }
 
+/// A message in protobuf's own JSON.
+struct Wire(DynamicMessage);
+
+impl Serialize for Wire {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        self.0.serialize_with_options(to, &SerializeOptions::new().skip_default_fields(false))
+    }
+}
+
+/// Like [`decode`], for an answer that may be too large for the memory of its request.
+pub(crate) fn decode_charged(
+    kind: MessageDescriptor,
+    encoded: &[u8],
+    memory: &SearchMemory,
+) -> Result<Vec<u8>> {
+    charge_dynamic(&kind, encoded, memory)?;
+    let message =
+        DynamicMessage::decode(kind, encoded).map_err(|error| broken().caused_by(error))?;
+    charged_json(&Wire(message), memory)
+}
+
 /// An encoded answer as a line of protobuf's JSON.
 pub(crate) fn decode(kind: MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>> {
-    let broken = || Error::internal("an answer has no form in JSON; report this request");
     let message = DynamicMessage::decode(kind, encoded).map_err(|of| broken().caused_by(of))?;
-    let mut to = serde_json::Serializer::new(Vec::with_capacity(2 * encoded.len() + 128));
-    let options = SerializeOptions::new().skip_default_fields(false);
-    message.serialize_with_options(&mut to, &options).map_err(|of| broken().caused_by(of))?;
-    let mut text = to.into_inner();
+    let mut text = Vec::with_capacity(2 * encoded.len() + 128);
+    serde_json::to_writer(&mut text, &Wire(message)).map_err(|error| broken().caused_by(error))?;
     text.push(b'\n');
     Ok(text)
 }

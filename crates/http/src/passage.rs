@@ -356,7 +356,11 @@ mod tests {
         let all = lines_body(Box::pin(tokio_stream::iter(lines))).collect().await.expect("frames");
         let code = all.trailers().and_then(Status::from_header_map).map(|status| status.code());
         assert_eq!(code, Some(Code::PermissionDenied));
-        let error = r#"{"error":{"code":"permission_denied","details":[],"message":"no more"}}"#;
-        assert_eq!(all.to_bytes(), format!("1\n{error}\n"));
+        let text = all.to_bytes();
+        let last = text.strip_prefix(b"1\n").and_then(|rest| rest.strip_suffix(b"\n"));
+        let line = vicinal_types::parse_json(last.expect("two lines")).expect("one value");
+        assert_eq!(line["error"]["code"], "permission_denied");
+        assert_eq!(line["error"]["message"], "no more");
+        assert_eq!(line["error"]["reason"], "OTHER");
     }
 }

@@ -43,7 +43,9 @@ pub(crate) fn errand(passage: &Passage, request: &Request<Body>, has_tls: bool) 
             let kind = messages::descriptor("WhoAmIResponse");
             let text = messages::decode(kind, &caller.encode_to_vec())?.into();
             let secret = match &given {
-                Some(given) => handlers.service.auth().cookie(call.principal().caller(), given)?,
+                Some(given) => {
+                    handlers.service.auth().cookie(call.principal().caller(), given).await?
+                }
                 None => None,
             };
             let Some(secret) = secret else { return Ok(Reply::Json { text, has_vectors: false }) };

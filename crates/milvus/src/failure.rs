@@ -3,9 +3,10 @@
 //! Programs look for words in a reason, so the usual ones are those that Milvus has.
 
 use crate::proto::common::{self, ErrorCode};
+use std::collections::BTreeMap;
 use std::fmt::Display;
-use vicinal_transport::status::status;
-use vicinal_types::{Error, ErrorKind};
+use vicinal_transport::status::{status, status_with};
+use vicinal_types::{Error, ErrorFacts, ErrorKind, Reason};
 
 /// Bytes of a reason. It may quote a filter or a name of any length.
 const REASON_BYTES_MAX: usize = 8_192;
@@ -50,11 +51,14 @@ pub(crate) struct Failure {
     cause: Option<(ErrorKind, tonic::Code)>,
     /// The old code, where it does not follow from the new one.
     old: Option<ErrorCode>,
+    /// Boxed, since every outcome has room for a failure.
+    facts: Box<ErrorFacts>,
 }
 
 impl Failure {
     pub(crate) fn new(code: Code, reason: impl Into<String>) -> Self {
-        Self { code, reason: reason.into(), cause: None, old: None }
+        let facts = ErrorFacts { may_be_applied: code == Code::Deadline, ..ErrorFacts::default() };
+        Self { code, reason: reason.into(), cause: None, old: None, facts: Box::new(facts) }
     }
 
     pub(crate) fn invalid(what: impl Display) -> Self {
@@ -85,12 +89,19 @@ impl Failure {
         Self { reason: reword(&self.reason), ..self }
     }
 
+    /// Says that the request may have taken effect, also in part.
+    pub(crate) fn in_doubt(mut self) -> Self {
+        self.facts.may_be_applied = true;
+        self
+    }
+
     pub(crate) fn with_old_code(self, old: ErrorCode) -> Self {
         Self { old: Some(old), ..self }
     }
 
     /// The same failure, which no client repeats. They decide by the code.
-    pub(crate) fn for_good(self) -> Self {
+    pub(crate) fn for_good(mut self) -> Self {
+        self.facts.retry_after = None;
         if self.is_retriable() { Self { code: Code::Unexpected, ..self } } else { self }
     }
 
@@ -136,6 +147,7 @@ impl Failure {
             code,
             retriable,
             detail: reason.clone(),
+            extra_info: extra_info(&self.facts).into_iter().collect(),
             reason,
         })
     }
@@ -163,7 +175,7 @@ impl Failure {
         };
         // It may travel in a header.
         let message = shortened(&self.reason, REASON_BYTES_MAX / 4);
-        tonic::Status::new(self.cause.map_or(own, |(_, code)| code), message)
+        status_with(self.cause.map_or(own, |(_, code)| code), &message, *self.facts)
     }
 }
 
@@ -172,14 +184,18 @@ impl From<Error> for Failure {
         let (kind, ours) = (error.kind(), status(&error));
         let text = ours.message();
         let plain = |code| Self::new(code, text);
+        // A limit without a reason keeps the code that its words were released with.
+        let is_about = |reason: Reason, word: &str| {
+            error.reason() == reason || error.reason() == Reason::Other && text.contains(word)
+        };
         let failure = match kind {
             ErrorKind::Invalid | ErrorKind::AlreadyExists => Self::invalid(text),
             ErrorKind::NotFound if text.contains("collection") => {
                 Self::new(Code::CollectionMissing, format!("{text}: collection not found"))
             }
             ErrorKind::NotFound => Self::invalid(text),
-            ErrorKind::Exhausted if text.contains("memory") => plain(Code::Memory),
-            ErrorKind::Exhausted if text.contains("disk") => plain(Code::Disk),
+            ErrorKind::Exhausted if is_about(Reason::MemoryFull, "memory") => plain(Code::Memory),
+            ErrorKind::Exhausted if is_about(Reason::DiskFull, "disk") => plain(Code::Disk),
             ErrorKind::Exhausted if error.retry_hint().is_some() => {
                 Self::new(Code::RateLimit, format!("{text}: rate limit exceeded"))
             }
@@ -194,8 +210,19 @@ impl From<Error> for Failure {
             ErrorKind::Unauthenticated => plain(Code::Unauthenticated),
             ErrorKind::Denied => Self::new(Code::Denied, format!("permission deny: {text}")),
         };
-        Self { cause: Some((kind, ours.code())), ..failure }
+        Self { cause: Some((kind, ours.code())), facts: Box::new(error.facts()), ..failure }
     }
+}
+
+/// The facts as Milvus' status carries further ones: texts by name.
+pub(crate) fn extra_info(facts: &ErrorFacts) -> BTreeMap<String, String> {
+    let mut info = BTreeMap::new();
+    info.insert("reason".to_owned(), facts.reason.name().to_owned());
+    info.insert(ErrorFacts::MAY_BE_APPLIED.to_owned(), facts.may_be_applied.to_string());
+    if let Some(millis) = facts.retry_after_ms() {
+        info.insert("retry_after_ms".to_owned(), millis.to_string());
+    }
+    info
 }
 
 /// Cuts out the middle, since the start and the end say what is wrong.

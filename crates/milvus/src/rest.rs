@@ -10,7 +10,7 @@ mod searches;
 mod values;
 
 use crate::context::Context;
-use crate::failure::{Code, Failure};
+use crate::failure::{Code, Failure, extra_info};
 use crate::pairs;
 use asked::Asked;
 use base64::Engine as _;
@@ -23,7 +23,7 @@ use serde_json::json;
 use tonic::Status;
 use vicinal_access::Key;
 use vicinal_gate::Rpc;
-use vicinal_transport::status::{error_of, http_status};
+use vicinal_transport::status::{facts_of, http_status};
 
 /// The most that the header `grpc-timeout` holds.
 const TIMEOUT_S_MAX: u64 = 99_999_999;
@@ -38,6 +38,11 @@ pub struct RestCall {
 impl RestCall {
     /// The start of all paths.
     pub const PREFIX: &str = "/v2/";
+
+    /// Lists the paths that are served.
+    pub fn paths() -> impl Iterator<Item = String> {
+        routes::paths()
+    }
 
     /// Finds the call of a path, and gives the credentials and the timeout the form that the gate reads.
     ///
@@ -98,11 +103,11 @@ pub fn rest_refusal(status: &Status) -> Response<String> {
     ];
     let code =
         codes.into_iter().find(|(ours, _)| *ours == status.code()).map_or(65_535, |(_, code)| code);
-    let mut response = response(
-        http_status(status.code()),
-        json!({ "code": code, "message": status.message() }).to_string(),
-    );
-    if let Some(wait) = error_of(status).and_then(|error| error.retry_hint()) {
+    let facts = facts_of(status);
+    let body =
+        json!({ "code": code, "message": status.message(), "extraInfo": extra_info(&facts) });
+    let mut response = response(http_status(status.code()), body.to_string());
+    if let Some(wait) = facts.retry_after {
         response.headers_mut().insert(RETRY_AFTER, (wait.as_secs() + 1).into());
     }
     response
@@ -113,7 +118,7 @@ fn failed(failure: &Failure) -> Response<String> {
     let mut response = match failure.status() {
         Some(status) => response(
             StatusCode::OK,
-            json!({ "code": status.code, "message": status.reason }).to_string(),
+            json!({ "code": status.code, "message": status.reason, "extraInfo": status.extra_info }).to_string(),
         ),
         None => rest_refusal(&failure.outcome()),
     };

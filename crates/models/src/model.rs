@@ -348,7 +348,11 @@ impl Model {
 
 /// The error of a search, which a client should not repeat if the model is down.
 fn given_up(error: Error) -> Error {
-    if error.kind() == ErrorKind::Unavailable { Error::unavailable(error.message()) } else { error }
+    if error.kind() == ErrorKind::Unavailable {
+        Error::unavailable(error.message()).because(error.reason())
+    } else {
+        error
+    }
 }
 
 impl Receipt {

@@ -8,7 +8,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use vicinal_access::{Object, Scope};
 use vicinal_config::{Config, ConfigError};
 use vicinal_types::limits::{EMBEDDED_BYTES_MAX, EMBEDDED_BYTES_WAITING_MAX, NAME_BYTES_MAX};
-use vicinal_types::{Clock, Embedding, Error, Result};
+use vicinal_types::{Clock, Embedding, Error, Reason, Result};
 
 /// The models of a node's configuration.
 #[derive(Clone)]
@@ -120,6 +120,7 @@ impl Models {
             let max = EMBEDDED_BYTES_WAITING_MAX;
             let reason = format!("requests already wait for {max} bytes of vectors from models");
             Error::exhausted(format!("{reason}; try again later"))
+                .because(Reason::Busy)
                 .retry_after(Duration::from_secs(1))
         })
     }

@@ -128,7 +128,9 @@ impl Sets<'_> {
     ) -> Result<(), Stopped> {
         self.cancel.check()?;
         match condition {
-            Condition::Word(key) => add_list(Reader::new(self.postings.list(key)), within, found),
+            Condition::Word(key) => {
+                add_list(Reader::new(self.postings.list(key.as_bytes())), within, found)
+            }
             Condition::Phrase(phrase) => self.add_phrase(phrase, within, found)?,
             Condition::Any(any) => any.iter().try_for_each(|one| self.add(one, within, found))?,
             Condition::All(all, none) => {

@@ -8,7 +8,7 @@ use crate::reader::Reader;
 use crate::unpacked::Unpacked;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use vicinal_text::{Phrase, Query, end_key};
+use vicinal_text::{Query, end_key};
 use vicinal_types::Cancel;
 
 /// What a search or a condition reads of postings.
@@ -56,7 +56,7 @@ impl Postings {
                 let words = forms
                     .phrases
                     .iter()
-                    .flat_map(Phrase::keys)
+                    .flat_map(|phrase| phrase.keys())
                     .flat_map(|key| [key.to_owned(), end_key(key)]);
                 lists.extend(
                     words

@@ -9,16 +9,18 @@
 //! write are added as it arrives.
 
 mod answers;
+mod searches;
 mod texts;
 
 pub use answers::{AnswerMemory, Answers};
+pub use searches::{SearchMemory, Searches};
 pub use texts::GroupTexts;
 
 use parking_lot::Mutex;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use vicinal_types::{Error, Result, limits};
+use vicinal_types::{Error, Reason, Result, limits};
 
 /// The delay of a write just below the mark at which writes are refused.
 const DELAY_MAX: Duration = Duration::from_secs(1);
@@ -29,6 +31,12 @@ const RETRY_AFTER: Duration = Duration::from_secs(2);
 /// Copies of indexes are made only up to this percentage of the first mark, so that released memory
 /// is not taken again at once.
 const COPIES_PERCENT: u64 = 90;
+
+/// One request may build a third of the limit. Its message and its encoded answer come on top of that.
+const REQUEST_ONE_IN: u64 = 3;
+
+/// It may always build as much as a message has.
+const REQUEST_BYTES_MIN: usize = limits::MESSAGE_BYTES_MAX;
 
 /// How much memory may be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -181,6 +189,11 @@ impl MemoryBudget {
         self.limit
     }
 
+    /// The most that one request may build.
+    fn request_bytes_max(&self) -> usize {
+        usize::try_from(self.limit / REQUEST_ONE_IN).unwrap_or(usize::MAX).max(REQUEST_BYTES_MIN)
+    }
+
     /// How full the memory is.
     pub fn pressure(&self) -> Pressure {
         match self.used() {
@@ -215,6 +228,7 @@ impl MemoryBudget {
         Err(Error::exhausted(format!(
             "{used} bytes of memory are in use, writes are refused from {refuse} of {limit} on; reads, deletes and drops go on; wait for segments to be sealed, or raise memory.limit_bytes"
         ))
+        .because(Reason::MemoryFull)
         .retry_after(RETRY_AFTER))
     }
 
@@ -239,7 +253,8 @@ impl MemoryBudget {
         }
         Err(Error::exhausted(format!(
             "{what} needs about {bytes} bytes of memory, {used} are in use and {refuse} of {limit} may be; make room, or raise memory.limit_bytes"
-        )))
+        ))
+        .because(Reason::MemoryFull))
     }
 }
 

@@ -53,7 +53,7 @@ pub struct CompiledFilter {
     /// The columns that it reads.
     columns: Vec<Column>,
     /// Its tests for words.
-    words: Vec<words::Words>,
+    words: Vec<Arc<words::Words>>,
     /// Another filter that rows must also pass.
     also: Option<Box<Self>>,
     /// The cache and key for the results, if they are cached.
@@ -136,11 +136,7 @@ impl CompiledFilter {
         let keys = fixed_keys(schema, written);
         let is_read = |column: &&Column| filter.columns().contains(&ColumnRef::Column(column.id));
         let columns = schema.columns().iter().filter(is_read).cloned().collect();
-        let words = filter
-            .words()
-            .iter()
-            .map(|test| words::Words::new(schema, test))
-            .collect::<Result<_>>()?;
+        let words = words::Words::of_tests(schema, filter.words())?;
         let has_built = AtomicBool::new(false);
         Ok(Self {
             filter,
@@ -342,6 +338,14 @@ impl CompiledFilter {
     /// The live rows of a sealed segment that pass, and the statistics of searches among them.
     pub fn passing_of_sealed(&self, sealed: &SealedView, cancel: &Cancel) -> Result<Known> {
         self.known_of_sealed(sealed, cancel).map_err(unanswered)
+    }
+
+    /// About its memory, without the key of its results.
+    pub fn memory_bytes(&self) -> usize {
+        let words = self.words.iter().map(|test| test.memory_bytes() / Arc::strong_count(test));
+        let also = self.also.iter().map(|also| also.memory_bytes());
+        let own = size_of::<Self>() + size_of_val(&self.columns[..]) + self.filter.memory_bytes();
+        own + words.chain(also).sum::<usize>()
     }
 
     /// Whether it tests words, which depend on an analyser.

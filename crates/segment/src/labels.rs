@@ -48,7 +48,8 @@ impl Labels {
         }
     }
 
-    fn bytes(&self) -> usize {
+    /// Their memory.
+    pub fn bytes(&self) -> usize {
         let text =
             |value: &ScalarValue| if let ScalarValue::Text(text) = value { text.len() } else { 0 };
         let texts: usize = self.values.iter().flatten().map(text).sum();

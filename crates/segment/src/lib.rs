@@ -42,7 +42,8 @@ mod words;
 pub use arrangement::Arrangement;
 pub use attachments::Attachments;
 pub use budget::{
-    AnswerMemory, Answers, GroupTexts, MemoryBudget, MemoryOptions, MemorySource, Pressure, delay,
+    AnswerMemory, Answers, GroupTexts, MemoryBudget, MemoryOptions, MemorySource, Pressure,
+    SearchMemory, Searches, delay,
 };
 pub use far::{Brought, Packed, analyse_far, bring, download, pack_bytes, upload};
 pub use fetch::{

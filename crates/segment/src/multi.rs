@@ -224,8 +224,9 @@ impl Scoring<'_> {
             let hit = self.scorer.score(list).filter(is_wanted).map(|score| Scored { row, score });
             self.hits.extend(hit.map(|hit| (hit, self.scored)));
             let pairs = query_vectors * list.count(query.kind);
-            (self.scored, self.pairs, unchecked) =
-                (self.scored + 1, self.pairs + pairs, unchecked + pairs + 1);
+            // A row without vectors still takes a step for each of the query's.
+            unchecked += pairs.max(query_vectors) + 1;
+            (self.scored, self.pairs) = (self.scored + 1, self.pairs + pairs);
             if self.hits.len() > k.saturating_mul(2) {
                 self.trim();
             }

@@ -100,7 +100,7 @@ impl Server {
         let http = Arc::new(HttpPort::new(&config, lives, recorder.clone(), connections.clone()));
         let mut background = JoinSet::new();
         let handshakes = Handshakes::new(files.http.clone(), &config);
-        background.spawn(Arc::clone(&http).serve(listener, handshakes));
+        background.spawn(http.open(listener, handshakes).map_err(StartError::Runtime)?);
         background.spawn(recorder.keep_up());
         background.spawn(files.clone().keep_fresh());
         let handshakes = Handshakes::new(files.grpc.clone(), &config);

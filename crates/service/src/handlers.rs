@@ -32,6 +32,7 @@ use crate::convert::Defaults;
 use crate::local::{Local, shutting_down};
 use crate::monitor::{Collector, Monitor, MonitorParts};
 use crate::route::Router;
+use crate::shares::Shares;
 use doctor::Doctor;
 use ids::IdBlock;
 use maps::RunningMaps;
@@ -39,7 +40,6 @@ use profiles::Profiles;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
-use store::StoreReads;
 use tokio::task::JoinSet;
 use vicinal_config::Config;
 use vicinal_engine::Engine;
@@ -66,8 +66,8 @@ pub struct Service {
     snapshots: Snapshots,
     /// Maximum bytes per second for each snapshot job; 0 for no limit.
     snapshot_rate: u64,
-    store_reads: StoreReads,
-    history_calls: history::HistoryCalls,
+    store_reads: Shares,
+    history_calls: Shares,
     feed_waits: feed::FeedWaits,
     maps: RunningMaps,
     profiles: Profiles,
@@ -147,8 +147,8 @@ impl Service {
             },
             snapshots,
             snapshot_rate: config.snapshots.bytes_per_second,
-            store_reads: StoreReads::default(),
-            history_calls: Default::default(),
+            store_reads: Shares::new(store::READS_MAX),
+            history_calls: Shares::new(history::CALLS_MAX),
             maps: RunningMaps::default(),
             ids: IdBlock::default(),
             models,

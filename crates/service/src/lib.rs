@@ -17,6 +17,7 @@ mod handlers;
 mod local;
 mod monitor;
 mod route;
+mod shares;
 mod slow_checks;
 mod table;
 
@@ -26,5 +27,5 @@ pub use local::{Answers, Boxed};
 pub use monitor::{Collector, settings_signs};
 pub use route::Name;
 pub use table::{Door, Handler, offer_handlers};
-pub use vicinal_engine::{CatalogueNotes, Collection, Database, NotesChange};
+pub use vicinal_engine::{CatalogueNotes, Collection, Database, NotesChange, SearchMemory};
 pub use vicinal_models::Models;

@@ -128,11 +128,11 @@ impl Local {
         match receiver.try_recv() {
             // Cheap work is done by now, and needs no timer.
             Ok(outcome) => outcome,
-            Err(TryRecvError::Closed) => Err(shutting_down()),
+            Err(TryRecvError::Closed) => Err(shutting_down().in_doubt()),
             Err(TryRecvError::Empty) => {
-                Box::pin(
-                    cancel.wait(async { receiver.await.unwrap_or_else(|_| Err(shutting_down())) }),
-                )
+                Box::pin(cancel.wait(async {
+                    receiver.await.unwrap_or_else(|_| Err(shutting_down().in_doubt()))
+                }))
                 .await
             }
         }

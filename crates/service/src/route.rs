@@ -120,7 +120,8 @@ impl Router {
             call.await_turn(routing.database, &cancel).await?;
         }
         if routing.filter.is_some_and(slow_checks::of_filter)
-            || routing.trees.iter().any(slow_checks::of_tree)
+            || slow_checks::of_trees(routing.trees)
+            || slow_checks::of_page(routing.facets, routing.order)
         {
             Box::pin(slow_checks::step_aside(call, &cancel)).await?;
         }

@@ -15,6 +15,9 @@ const QUICK_BYTES_MAX: usize = 4 << 10;
 /// The same for one with `like`, whose pattern may become a regular expression.
 const QUICK_LIKE_BYTES_MAX: usize = 256;
 
+/// So many short trees are checked within a millisecond.
+const QUICK_TREES_MAX: usize = 256;
+
 /// Leaves the threads that read requests. The deadline may pass while other requests are aside.
 pub(crate) async fn step_aside(call: &Call, cancel: &CancelOnDrop) -> Result<()> {
     call.step_aside().await;
@@ -37,9 +40,21 @@ pub(crate) fn of_filter(filter: &v1::Filter) -> bool {
         || bytes > QUICK_LIKE_BYTES_MAX && has("like", &[Like, Ilike])
 }
 
-pub(crate) fn of_tree(tree: &v1::Query) -> bool {
+#[inline]
+pub(crate) fn of_trees(trees: &[v1::Query]) -> bool {
+    trees.len() > QUICK_TREES_MAX || trees.iter().any(of_tree)
+}
+
+#[inline]
+pub(crate) fn of_page(facets: &[v1::Facet], order: &[v1::Filter]) -> bool {
+    facets.iter().any(|facet| facet.filter.as_ref().is_some_and(of_filter))
+        || order.iter().any(of_filter)
+}
+
+fn of_tree(tree: &v1::Query) -> bool {
     let own = match &tree.kind {
         Some(v1::query::Kind::Formula(formula)) => formula.expression.as_ref(),
+        Some(v1::query::Kind::Text(text)) if text.text.len() > QUICK_BYTES_MAX => return true,
         Some(v1::query::Kind::Text(text)) => text.scope.as_ref(),
         _ => None,
     };

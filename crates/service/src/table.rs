@@ -149,6 +149,7 @@ rows! { access;
     unary "Access.ListKeys" list_keys(ListKeysRequest) -> ListKeysResponse;
     unary "Access.GrantRight" grant_right(GrantRightRequest) -> GrantRightResponse;
     unary "Access.RevokeRight" revoke_right(RevokeRightRequest) -> RevokeRightResponse;
+    unary "Access.EndSessions" end_sessions(EndSessionsRequest) -> EndSessionsResponse;
     unary "Access.DropRole" drop_role(DropRoleRequest) -> DropRoleResponse;
     unary "Access.ListRoles" list_roles(ListRolesRequest) -> ListRolesResponse;
 }

@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use vicinal_segment::delay;
 use vicinal_storage::Disk;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// Retry delay for a write refused for lack of disk space. A merge takes about this long.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -213,6 +213,7 @@ impl DiskRoom {
         Err(Error::exhausted(format!(
             "the disk of {dir} has {available} bytes free{within}, writes need {needed}; free some or lower storage.disk_reserve_bytes; reads, deletes and drops go on"
         ))
+        .because(Reason::DiskFull)
         .retry_after(RETRY_AFTER))
     }
 
@@ -248,7 +249,8 @@ impl DiskRoom {
             "{what} writes about {bytes} bytes, and the disk of {} has room for {} beside the part of storage.disk_reserve_bytes that stays free; free some",
             self.directory.display(),
             self.room(bytes, given_back)
-        )))
+        ))
+        .because(Reason::DiskFull))
     }
 
     /// Refuses a flush whose file would not fit. A partial file would use up the last bytes, which
@@ -264,7 +266,8 @@ impl DiskRoom {
         let (dir, within) = (self.directory.display(), self.within_limit());
         Err(Error::exhausted(format!(
             "rows in memory take {bytes} bytes, and the disk of {dir} has {available} free{within}; make more room"
-        )))
+        ))
+        .because(Reason::DiskFull))
     }
 
     /// Whether a file of `bytes` fits if no other files are written. Zero bytes always fit.

@@ -17,7 +17,7 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The document features that this program supports.
-const FEATURES: [Feature; 16] = [
+const FEATURES: [Feature; 17] = [
     ACCESS,
     VECTOR_OPTIONS,
     SHARDS,
@@ -34,7 +34,11 @@ const FEATURES: [Feature; 16] = [
     RULE_FUNCTIONS,
     TRUNCATED,
     TEXT_SETTINGS,
+    HISTORY_GRANTS,
 ];
+
+/// An older program could not read such a role.
+pub const HISTORY_GRANTS: Feature = Feature { feature: "grants with history", since: "0.36.0" };
 
 /// An older program would find other words, or embed only the first column.
 pub const TEXT_SETTINGS: Feature = Feature {

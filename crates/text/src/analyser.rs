@@ -65,7 +65,7 @@ pub struct Word<'a> {
 }
 
 /// One way to write a word.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Spelling {
     /// Its normal form.
     pub text: String,

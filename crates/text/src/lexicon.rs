@@ -2,7 +2,9 @@
 
 use crate::analyser::Analyser;
 use crate::phrase::Phrase;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::ops::Range;
 use std::sync::Arc;
 use vicinal_types::WordLists;
 use vicinal_types::limits::SYNONYMS_MAX;
@@ -22,9 +24,33 @@ pub struct Lexicon {
     /// In lower case, and with their endings: the stem of `willing` is a stop word.
     stop_words: HashSet<String>,
     /// What each term finds beside itself, by the term's words.
-    synonyms: HashMap<Vec<String>, BTreeSet<Phrase>>,
+    synonyms: HashMap<Vec<Arc<str>>, Synonyms>,
     /// The numbers of words that terms have.
     lengths: BTreeSet<usize>,
+}
+
+/// What one term finds beside itself.
+#[derive(Debug)]
+pub(crate) struct Synonyms {
+    /// Tells the term from the others of its lexicon.
+    pub(crate) number: usize,
+    /// All terms of a group share this list. A term of several groups has its own, of the same phrases.
+    group: Arc<[Arc<Phrase>]>,
+    /// The places of the term itself in that list.
+    own: Range<usize>,
+}
+
+impl Synonyms {
+    /// A phrase may come twice.
+    pub(crate) fn phrases(&self) -> impl Iterator<Item = &Arc<Phrase>> {
+        self.group[..self.own.start].iter().chain(&self.group[self.own.end..])
+    }
+
+    fn join(&mut self, more: &Self) {
+        let all = BTreeSet::from_iter(self.phrases().chain(more.phrases()).cloned());
+        self.group = all.into_iter().collect();
+        self.own = 0..0;
+    }
 }
 
 impl Lexicon {
@@ -62,29 +88,48 @@ impl Lexicon {
                     "has a synonym without 2 to {SYNONYMS_MAX} words; write [tv, television] or {{nyc: [new york]}}"
                 ));
             }
-            let all = all
-                .map(|text| Ok((text, terms(analyser, text)?)))
-                .collect::<Result<BTreeMap<_, _>, String>>()?;
-            for text in &synonym.words {
-                for term in &all[text] {
-                    let known = lexicon
-                        .synonyms
-                        .entry(term.keys().map(str::to_owned).collect())
-                        .or_default();
-                    known.extend(
-                        all.iter()
-                            .filter(|(other, _)| **other != text)
-                            .flat_map(|(_, terms)| terms)
-                            .cloned(),
-                    );
-                    if known.len() > 2 * SYNONYMS_MAX {
-                        return Err(format!("gives {text:?} more than {SYNONYMS_MAX} synonyms"));
-                    }
-                    lexicon.lengths.insert(term.words.len());
+            let mut group = Vec::new();
+            let mut places = BTreeMap::new();
+            for text in all {
+                if let Entry::Vacant(place) = places.entry(text) {
+                    let start = group.len();
+                    group.extend(terms(analyser, text)?.into_iter().map(Arc::new));
+                    place.insert(start..group.len());
                 }
+            }
+            let group: Arc<[Arc<Phrase>]> = group.into();
+            for text in &synonym.words {
+                lexicon.add_member(text, &group, &places[text])?;
             }
         }
         Ok(lexicon)
+    }
+
+    /// Gives the terms of a text, which stand at `own` in a group, the rest of that group.
+    fn add_member(
+        &mut self,
+        text: &str,
+        group: &Arc<[Arc<Phrase>]>,
+        own: &Range<usize>,
+    ) -> Result<(), String> {
+        if own.len() == group.len() {
+            return Ok(());
+        }
+        for term in &group[own.clone()] {
+            let more = Synonyms {
+                number: self.synonyms.len(),
+                group: Arc::clone(group),
+                own: own.clone(),
+            };
+            let words = term.words.iter().map(|(word, _)| Arc::clone(word)).collect();
+            let known =
+                self.synonyms.entry(words).and_modify(|known| known.join(&more)).or_insert(more);
+            if known.group.len() > 2 * SYNONYMS_MAX {
+                return Err(format!("gives {text:?} more than {SYNONYMS_MAX} synonyms"));
+            }
+            self.lengths.insert(term.words.len());
+        }
+        Ok(())
     }
 
     pub(crate) fn is_stop_word(&self, analyser: &Analyser, folded: &str) -> bool {
@@ -92,13 +137,10 @@ impl Lexicon {
     }
 
     /// The terms that some words begin with: the number of their words, and their synonyms.
-    pub(crate) fn synonyms<'a>(
-        &'a self,
-        words: &'a [String],
-    ) -> impl Iterator<Item = (usize, &'a BTreeSet<Phrase>)> {
+    pub(crate) fn synonyms(&self, words: &[Arc<str>]) -> impl Iterator<Item = (usize, &Synonyms)> {
         self.lengths
             .iter()
-            .filter_map(|length| Some((*length, self.synonyms.get(words.get(..*length)?)?)))
+            .filter_map(move |length| Some((*length, self.synonyms.get(words.get(..*length)?)?)))
     }
 }
 
@@ -119,8 +161,8 @@ fn terms(analyser: Analyser, text: &str) -> Result<BTreeSet<Phrase>, String> {
     let mut both = [Vec::new(), Vec::new()];
     analyser.each_word(text, &mut |word| {
         if !word.is_extra {
-            both[0].push((word.text.to_owned(), word.position));
-            both[1].push((word.forms().last().unwrap_or_default().to_owned(), word.position));
+            both[0].push((Arc::<str>::from(word.text), word.position));
+            both[1].push((word.forms().last().unwrap_or_default().into(), word.position));
         }
     });
     if !(1..=TERM_WORDS_MAX).contains(&both[0].len()) {
@@ -129,5 +171,6 @@ fn terms(analyser: Analyser, text: &str) -> Result<BTreeSet<Phrase>, String> {
             "has the synonym {start:?}, which has not 1 to {TERM_WORDS_MAX} words"
         ));
     }
+    both.iter_mut().for_each(Vec::shrink_to_fit);
     Ok(both.map(Phrase::new).into())
 }

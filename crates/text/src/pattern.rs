@@ -8,7 +8,7 @@ use crate::letters::is_unspaced;
 use crate::near::{Near, Verdict};
 use crate::phrase::Phrase;
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 /// The letters from which a word allows one edit, and two.
 const LETTERS_MIN: [usize; 2] = [5, 9];
@@ -25,6 +25,10 @@ const ALPHABETS: [(char, char); 4] = [('a', 'z'), ('α', 'ω'), ('а', 'я'), ('
 /// No ending has it, so a stemmer changes only the spelling of what stands before it.
 const NO_ENDING: &str = "qq";
 
+/// About the memory of a synonym among the forms, and of the forms that one letter of a prefix or a typo gives.
+const SYNONYM_BYTES: usize = 96;
+const OPEN_LETTER_BYTES: usize = 384;
+
 /// A word that stands for several. It depends on no rows.
 #[derive(Clone, Debug)]
 pub struct Pattern {
@@ -34,14 +38,14 @@ pub struct Pattern {
     pub(crate) edits: usize,
     is_prefix: bool,
     /// Its synonyms, and what it makes with a neighbour if the space between them is a typo.
-    others: BTreeSet<Phrase>,
+    others: BTreeSet<Arc<Phrase>>,
     pub(crate) is_in_phrase: bool,
     /// They take hundreds of stems, so only a search works them out.
     forms: OnceLock<Forms>,
 }
 
 /// How far a word of an index may be from that of a query.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Leeway {
     pub(crate) is_prefix: bool,
     pub(crate) has_typos: bool,
@@ -59,7 +63,7 @@ pub struct Forms {
     /// These too. They mostly stand where another form does, so their counts do not add up.
     pub spellings: BTreeSet<String>,
     /// And these words in their order.
-    pub phrases: BTreeSet<Phrase>,
+    pub phrases: BTreeSet<Arc<Phrase>>,
 }
 
 impl Pattern {
@@ -68,7 +72,7 @@ impl Pattern {
         analyser: &Analyser,
         spellings: &[Spelling],
         leeway: Leeway,
-        others: &BTreeSet<Phrase>,
+        others: BTreeSet<Arc<Phrase>>,
     ) -> Option<Self> {
         let is_spaced = !spellings[0].text.starts_with(is_unspaced);
         let edits = if leeway.has_typos && is_spaced {
@@ -82,7 +86,7 @@ impl Pattern {
             spellings: spellings.to_vec(),
             edits,
             is_prefix,
-            others: others.clone(),
+            others,
             is_in_phrase: false,
             forms: OnceLock::new(),
         })
@@ -131,12 +135,20 @@ impl Pattern {
             }
             for other in &self.others {
                 match &other.words[..] {
-                    [(word, _)] => forms.add(word.clone(), 0),
-                    _ => _ = forms.phrases.insert(other.clone()),
+                    [(word, _)] => forms.add(word.to_string(), 0),
+                    _ => _ = forms.phrases.insert(Arc::clone(other)),
                 }
             }
             forms
         })
+    }
+
+    /// About its memory, once a search has worked out its forms.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let letter_bytes = if self.is_open() { OPEN_LETTER_BYTES } else { 4 };
+        let letters: usize = self.spellings.iter().map(|spelling| spelling.folded.len()).sum();
+        // The nodes of a tree are half empty.
+        4 * size_of::<Self>() + letters * letter_bytes + self.others.len() * SYNONYM_BYTES
     }
 
     /// Its name among the words of a query. No word has these signs.
@@ -157,8 +169,9 @@ impl Pattern {
         for (at, _) in word.char_indices().skip(2).take(word.chars().count().saturating_sub(3)) {
             let (first, second) = word.split_at(at);
             if !first.ends_with(char::is_numeric) || !second.starts_with(char::is_numeric) {
-                let words = [first, second].map(|part| self.analyser.normal(part).into_owned());
-                forms.phrases.insert(Phrase::new(words.into_iter().zip(0..).collect()));
+                let words =
+                    [first, second].map(|part| Arc::<str>::from(self.analyser.normal(part)));
+                forms.phrases.insert(Arc::new(Phrase::new(words.into_iter().zip(0..).collect())));
             }
         }
     }

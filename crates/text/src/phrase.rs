@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::ops::Range;
+use std::sync::Arc;
 use vicinal_types::Stopped;
 
 /// The keys of markers begin with these. No word does.
@@ -12,10 +13,10 @@ const COLUMN: char = '\u{2}';
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Phrase {
     /// With their positions, which ascend. There is at least one.
-    pub(crate) words: Vec<(String, u32)>,
+    pub(crate) words: Vec<(Arc<str>, u32)>,
     pub(crate) slop: u32,
     /// Whole names, each of which may stand for a range of the words. They ascend.
-    pub(crate) names: Vec<(String, [usize; 2])>,
+    pub(crate) names: Vec<(Arc<str>, [usize; 2])>,
     /// The number of the index's column that it must be in.
     pub(crate) column: Option<usize>,
 }
@@ -64,21 +65,18 @@ pub fn is_marker(key: &[u8]) -> bool {
 }
 
 impl Phrase {
-    pub(crate) fn new(words: Vec<(String, u32)>) -> Self {
+    pub(crate) fn new(words: Vec<(Arc<str>, u32)>) -> Self {
         Self { words, slop: 0, names: Vec::new(), column: None }
     }
 
     /// Its words with their positions, which ascend. There is at least one.
     pub fn words(&self) -> impl ExactSizeIterator<Item = (&str, u32)> {
-        self.words.iter().map(|(text, position)| (text.as_str(), *position))
+        self.words.iter().map(|(text, position)| (&**text, *position))
     }
 
     /// Its words, and then the whole names that may stand for some of them.
     pub fn keys(&self) -> impl Iterator<Item = &str> + Clone {
-        self.words
-            .iter()
-            .map(|(text, _)| text.as_str())
-            .chain(self.names.iter().map(|(text, _)| text.as_str()))
+        self.words.iter().map(|(text, _)| &**text).chain(self.names.iter().map(|(text, _)| &**text))
     }
 
     /// For each whole name, its key's place and those of its parts.
@@ -163,7 +161,7 @@ impl Places {
     }
 }
 
-/// Cursors hold a hash of this. The names follow from the words.
+/// The names follow from the words.
 impl fmt::Debug for Phrase {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut out = out.debug_struct("Phrase");

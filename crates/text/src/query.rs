@@ -1,6 +1,7 @@
 //! The text of a query as the words of a score, and as conditions on rows.
 
 mod clauses;
+mod fingerprint;
 mod highlights;
 mod syntax;
 
@@ -8,15 +9,18 @@ use crate::analyser::Analyser;
 use crate::lexicon::Lexicon;
 use crate::pattern::{Forms, Pattern};
 use crate::phrase::{Phrase, column_key, end_key};
-use clauses::{Builder, How};
+use clauses::{Builder, EXPANDED_BYTES_MAX, How};
 pub use highlights::joined;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use syntax::{Body, Item, Sign};
 use vicinal_types::limits::{
     PHRASE_SLOP_MAX, QUERY_TEXT_BYTES_MAX, QUERY_TYPO_WORDS_MAX, QUERY_WORDS_MAX,
 };
+
+/// About the memory of a short key and its place in a list.
+const KEY_BYTES: usize = 64;
 
 /// What a text asks for. A row needs some of its units, and must meet all its conditions.
 ///
@@ -25,7 +29,7 @@ use vicinal_types::limits::{
 pub struct Query {
     analyser: Analyser,
     has_positions: bool,
-    words: Vec<(String, QueryWord)>,
+    words: Vec<(Arc<str>, QueryWord)>,
     /// The different words as a person counts them, without stop words.
     units: Vec<Condition>,
     required: Vec<Phrase>,
@@ -33,9 +37,9 @@ pub struct Query {
     /// The other conditions, which have `OR` or brackets.
     compound: Vec<Condition>,
     /// Those of its words and of its phrases' words that stand for several.
-    patterns: BTreeMap<String, Pattern>,
+    patterns: BTreeMap<Arc<str>, Pattern>,
     /// For a pattern: the key of the typed word alone, and the share of its weight that the pattern keeps.
-    typed: BTreeMap<String, (String, f64)>,
+    typed: BTreeMap<Arc<str>, (Arc<str>, f64)>,
     /// The words and phrases that highlights show.
     marks: Vec<Condition>,
     /// The forms of the patterns among those words.
@@ -81,7 +85,7 @@ pub struct QueryWord {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Condition {
     /// The word or the pattern with this key.
-    Word(String),
+    Word(Arc<str>),
     /// A phrase.
     Phrase(Phrase),
     /// At least one of these.
@@ -109,6 +113,11 @@ pub enum QueryError {
         "a phrase has a slop of {0}, and may have {PHRASE_SLOP_MAX}; ask for all words instead"
     )]
     Slop(u32),
+    /// Too many words with too many synonyms.
+    #[error(
+        "the query takes more than {EXPANDED_BYTES_MAX} bytes with the synonyms of each word; shorten it"
+    )]
+    Synonyms,
 }
 
 impl From<Analyser> for Rules<'_> {
@@ -215,7 +224,7 @@ impl Query {
     /// The different words that count in a score, in the order of their bytes. A pattern stands here
     /// by its key, such as `dog*` or `runing~1`.
     pub fn words(&self) -> impl ExactSizeIterator<Item = (&str, QueryWord)> {
-        self.words.iter().map(|(text, word)| (text.as_str(), *word))
+        self.words.iter().map(|(text, word)| (&**text, *word))
     }
 
     /// How much each of those counts, given the rows that have each. A pattern leaves a part of its
@@ -266,7 +275,7 @@ impl Query {
 
     /// The words that stand for several, by their ascending keys. Some may be only in excluded phrases.
     pub fn patterns(&self) -> impl ExactSizeIterator<Item = (&str, &Pattern)> {
-        self.patterns.iter().map(|(key, pattern)| (key.as_str(), pattern))
+        self.patterns.iter().map(|(key, pattern)| (&**key, pattern))
     }
 
     /// The keys of all lists that it reads, with those of markers. A pattern has only its own.
@@ -277,6 +286,17 @@ impl Query {
             keys.extend(phrase.column.iter().flat_map(|at| [*at, at + 1].map(column_key)));
         }
         keys
+    }
+
+    /// About its memory, with all that a search adds to it.
+    pub fn memory_bytes(&self) -> usize {
+        let words = self.words.iter().map(|(key, _)| KEY_BYTES + key.len());
+        let patterns =
+            self.patterns.iter().map(|(key, pattern)| key.len() + pattern.memory_bytes());
+        let phrases = self.required.iter().chain(&self.excluded).map(phrase_bytes);
+        let conditions =
+            [&self.units, &self.compound, &self.marks].map(|all| conditions_bytes(all));
+        size_of::<Self>() + words.chain(patterns).chain(phrases).chain(conditions).sum::<usize>()
     }
 
     fn phrases(&self) -> Vec<&Phrase> {
@@ -298,7 +318,7 @@ impl Query {
         let keys = self
             .words
             .iter()
-            .map(|(key, _)| key.as_str())
+            .map(|(key, _)| &**key)
             .chain(self.phrases().into_iter().flat_map(Phrase::keys));
         if keys.clone().count() <= QUERY_TYPO_WORDS_MAX {
             return Ok(());
@@ -313,27 +333,31 @@ impl Query {
     }
 }
 
+fn phrase_bytes(phrase: &Phrase) -> usize {
+    size_of::<Phrase>() + KEY_BYTES * phrase.keys().count()
+}
+
+fn conditions_bytes(conditions: &[Condition]) -> usize {
+    // A list that has grown by itself has room for four.
+    let within = |inner: &[Condition]| 3 * size_of::<Condition>() + conditions_bytes(inner);
+    let inner = conditions.iter().map(|condition| match condition {
+        Condition::Word(_) => KEY_BYTES,
+        Condition::Phrase(phrase) => phrase_bytes(phrase),
+        Condition::Any(any) => within(any),
+        Condition::All(all, none) => within(all) + conditions_bytes(none),
+    });
+    size_of_val(conditions) + inner.sum::<usize>()
+}
+
 fn distinct<T: Ord>(mut all: Vec<T>) -> Vec<T> {
     all.sort_unstable();
     all.dedup();
+    all.shrink_to_fit();
     all
 }
 
-/// Cursors hold a hash of this, so it stays as it is. The keys of the words say all about patterns.
 impl fmt::Debug for Query {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Analyser { language, split, accents, .. }, mut out) =
-            (self.analyser, out.debug_struct("Query"));
-        let analyser = format_args!(
-            "Analyser {{ language: {language:?}, split: {split:?}, accents: {accents:?} }}"
-        );
-        out.field("analyser", &analyser).field("words", &BTreeMap::from_iter(self.words()));
-        out.field("required", &BTreeSet::from_iter(&self.required))
-            .field("excluded", &BTreeSet::from_iter(&self.excluded));
-        if !self.analyser.is_first() {
-            out.field("units", &BTreeSet::from_iter(&self.units))
-                .field("compound", &BTreeSet::from_iter(&self.compound));
-        }
-        out.finish()
+        out.write_str(&self.fingerprint())
     }
 }

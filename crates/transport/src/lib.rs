@@ -33,5 +33,5 @@ pub use peers::{
     PeersParts, PrivateKey, Purpose, STREAMS_MAX, TOKEN_LIFE, Verdict, cause, channel_over,
     check_unheard, connect, hex, http2, new_cluster_secret, random,
 };
-pub use remote::Remote;
+pub use remote::{Hold, Remote};
 pub use tls::{Handshakes, Stream};

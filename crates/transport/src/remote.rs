@@ -1,7 +1,8 @@
 //! The other end of a connection.
 
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::time::Duration;
 use vicinal_access::PasswordMemo;
 use vicinal_types::NodeId;
 
@@ -19,6 +20,26 @@ pub struct Remote {
     pub node: Option<NodeId>,
     /// Whether a request has come with valid credentials, or needed none on an open server.
     pub has_caller: AtomicBool,
+    /// Asks the gRPC port to leave the connection unread for a moment.
+    pub hold: Hold,
+}
+
+/// A pause that is asked for and has not begun, in microseconds.
+#[derive(Default)]
+pub struct Hold(AtomicU32);
+
+impl Hold {
+    /// Asks for a pause, in place of one that has not begun.
+    pub fn ask(&self, time: Duration) {
+        self.0.store(u32::try_from(time.as_micros()).unwrap_or(u32::MAX), Ordering::Relaxed);
+    }
+
+    /// Returns the pause that is to begin.
+    #[inline]
+    pub fn take(&self) -> Option<Duration> {
+        let is_asked = self.0.load(Ordering::Relaxed) > 0;
+        is_asked.then(|| Duration::from_micros(self.0.swap(0, Ordering::Relaxed).into()))
+    }
 }
 
 impl Remote {

@@ -2,18 +2,19 @@
 
 use http::StatusCode;
 use std::any::Any;
+use std::collections::HashMap;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
-use vicinal_types::{Error, ErrorKind};
+use vicinal_types::{Error, ErrorFacts, ErrorKind, Reason};
 
-/// Bytes of a message; percent-encoding may triple them, and clients take 8 KiB
-/// of headers by default.
+/// Bytes of a message. Clients take 8 KiB of headers by default, and it is there twice: in base64
+/// among the details, and percent-encoded.
 const MESSAGE_BYTES_MAX: usize = 2_048;
 
-/// The key of an error's detail that says how far back the past goes.
-const EARLIEST_US: &str = "earliest_us";
+/// Bytes of the percent-encoded copy.
+const ESCAPED_BYTES_MAX: usize = 4_096;
 
-/// Turns an error into the code and message that the client sees.
+/// Turns an error into the code, the message and the details that the client sees.
 ///
 /// Causes go only to the log, because they mention files and internals.
 pub fn status(error: &Error) -> Status {
@@ -21,18 +22,48 @@ pub fn status(error: &Error) -> Status {
     if is_ours(code) {
         tracing::warn!(%code, error = %error, "request failed");
     }
-    let message = shortened(error.message());
-    if let Some(micros) = error.earliest_micros() {
-        let earliest = [(EARLIEST_US.to_owned(), micros.to_string())];
-        let details = ErrorDetails::with_error_info("OUT_OF_REACH", "vicinal", earliest);
-        return Status::with_error_details(code, message, details);
+    status_with(code, error.message(), error.facts())
+}
+
+/// A status that carries facts, as `google.rpc.ErrorInfo` and `RetryInfo`.
+pub fn status_with(code: Code, message: &str, facts: ErrorFacts) -> Status {
+    let mut metadata = HashMap::new();
+    metadata.insert(ErrorFacts::MAY_BE_APPLIED.to_owned(), facts.may_be_applied.to_string());
+    let mut details = ErrorDetails::new();
+    if let Some(micros) = facts.earliest_micros {
+        metadata.insert(ErrorFacts::EARLIEST_US.to_owned(), micros.to_string());
+    } else if facts.retry_after.is_some() {
+        details.set_retry_info(facts.retry_after);
     }
-    match error.retry_hint() {
-        Some(wait) => {
-            Status::with_error_details(code, message, ErrorDetails::with_retry_info(Some(wait)))
-        }
-        None => Status::new(code, message),
+    details.set_error_info(facts.reason.name(), ErrorFacts::DOMAIN, metadata);
+    Status::with_error_details(code, shortened(message), details)
+}
+
+/// The facts of any status. If it carries none, they follow from its code and its phrases.
+pub fn facts_of(status: &Status) -> ErrorFacts {
+    let details = status.get_error_details();
+    let retry_after = details.retry_info().and_then(|info| info.retry_delay);
+    if let Some(info) = details.error_info().filter(|info| info.domain == ErrorFacts::DOMAIN) {
+        let value = |key: &str| info.metadata.get(key).map(String::as_str);
+        return ErrorFacts {
+            reason: Reason::named(&info.reason),
+            may_be_applied: value(ErrorFacts::MAY_BE_APPLIED) == Some("true"),
+            retry_after,
+            earliest_micros: value(ErrorFacts::EARLIEST_US).and_then(|text| text.parse().ok()),
+        };
     }
+    let code = status.code();
+    let kind = if is_ours(code) || code == Code::Cancelled {
+        ErrorKind::Internal
+    } else {
+        kind(code).unwrap_or(ErrorKind::Invalid)
+    };
+    ErrorFacts { retry_after, ..ErrorFacts::from_phrases(kind, status.message()) }
+}
+
+/// Whether a status has this reason.
+pub fn has_reason(status: &Status, reason: Reason) -> bool {
+    facts_of(status).reason == reason
 }
 
 /// A handler's outcome in tonic's types.
@@ -46,7 +77,12 @@ pub fn error_of(status: &Status) -> Option<Error> {
     if std::error::Error::source(status).is_some() {
         return None;
     }
-    let kind = match status.code() {
+    Some(Error::new(kind(status.code())?, status.message()).with_facts(facts_of(status)))
+}
+
+/// The kind for each code that a node refuses with.
+fn kind(code: Code) -> Option<ErrorKind> {
+    Some(match code {
         Code::InvalidArgument | Code::FailedPrecondition => ErrorKind::Invalid,
         Code::NotFound => ErrorKind::NotFound,
         Code::AlreadyExists => ErrorKind::AlreadyExists,
@@ -59,15 +95,6 @@ pub fn error_of(status: &Status) -> Option<Error> {
         Code::Unauthenticated => ErrorKind::Unauthenticated,
         Code::PermissionDenied => ErrorKind::Denied,
         Code::Ok | Code::Cancelled | Code::Unknown | Code::Unimplemented => return None,
-    };
-    let earliest = status
-        .get_details_error_info()
-        .and_then(|info| info.metadata.get(EARLIEST_US)?.parse().ok());
-    let error =
-        earliest.into_iter().fold(Error::new(kind, status.message()), Error::reaching_back_to);
-    Some(match status.get_details_retry_info().and_then(|info| info.retry_delay) {
-        Some(wait) => error.retry_after(wait),
-        None => error,
     })
 }
 
@@ -75,12 +102,13 @@ pub fn error_of(status: &Status) -> Option<Error> {
 pub fn corrected(answer: &Status, message_bytes: usize) -> Option<Status> {
     match (answer.code(), answer.message()) {
         // The gRPC documentation says that libraries never return OUT_OF_RANGE.
-        (Code::OutOfRange, _) => Some(Status::resource_exhausted(format!(
+        (Code::OutOfRange, _) => Some(status(&Error::exhausted(format!(
             "the request's message is longer than {message_bytes} bytes, the limit of limits.message_bytes; send less at once"
-        ))),
+        )))),
         // A client that hedges cancels many requests this early. That is no fault of the server.
         (Code::Internal, "Missing request message.") => {
-            Some(Status::cancelled("the request ended before its message arrived"))
+            let message = "the request ended before its message arrived";
+            Some(status_with(Code::Cancelled, message, ErrorFacts::default()))
         }
         _ => None,
     }
@@ -88,10 +116,16 @@ pub fn corrected(answer: &Status, message_bytes: usize) -> Option<Status> {
 
 /// The message, cut off where a hostile name would make the headers too large.
 fn shortened(message: &str) -> String {
-    if message.len() <= MESSAGE_BYTES_MAX {
+    let mut escaped_bytes = 0;
+    let is_beyond = |byte: u8| {
+        escaped_bytes += if byte.is_ascii_alphanumeric() { 1 } else { 3 };
+        escaped_bytes > ESCAPED_BYTES_MAX
+    };
+    let end = message.bytes().position(is_beyond).unwrap_or(message.len()).min(MESSAGE_BYTES_MAX);
+    if end == message.len() {
         return message.to_owned();
     }
-    let start = &message[..message.floor_char_boundary(MESSAGE_BYTES_MAX)];
+    let start = &message[..message.floor_char_boundary(end)];
     format!("{start}… ({} bytes)", message.len())
 }
 
@@ -224,6 +258,43 @@ mod tests {
         let name = "ä".repeat(1 << 20);
         let shown = status(&Error::not_found(format!("there is no collection `{name}`")));
         assert!(shown.message().len() < 3_000 && shown.message().ends_with("bytes)"));
+        let response = shown.into_http::<()>();
+        let bytes: usize = response.headers().values().map(http::HeaderValue::len).sum();
+        assert!(bytes < 7_500, "{bytes}");
+    }
+
+    #[test]
+    fn facts_reach_another_node_whatever_the_sentence_says() {
+        let check = |error: Error| {
+            let sent = status(&error);
+            assert!(has_reason(&sent, error.reason()));
+            assert_eq!(error_of(&sent).expect("a refusal").facts(), error.facts());
+        };
+        for reason in Reason::ALL {
+            check(
+                Error::exhausted("the server is overloaded; it may still happen").because(*reason),
+            );
+            check(Error::unavailable("other words").because(*reason).in_doubt());
+        }
+        check(Error::invalid("too early").reaching_back_to(7));
+    }
+
+    #[test]
+    fn a_status_without_fields_is_read_by_its_code_and_phrases() {
+        let check = |status: Status, reason, may_be_applied| {
+            let expected = ErrorFacts { reason, may_be_applied, ..ErrorFacts::default() };
+            assert_eq!(facts_of(&status), expected, "{status}");
+        };
+        check(Status::resource_exhausted("the server is overloaded"), Reason::Overloaded, false);
+        check(Status::not_found("no `the server is overloaded`"), Reason::Other, false);
+        check(Status::unavailable("the write is applied, but"), Reason::Other, true);
+        check(Status::unavailable("connect again"), Reason::Other, false);
+        check(Status::unimplemented("no such call"), Reason::Other, false);
+        for code in
+            [Code::Internal, Code::Unknown, Code::DataLoss, Code::Cancelled, Code::DeadlineExceeded]
+        {
+            check(Status::new(code, "cut short"), Reason::Other, true);
+        }
     }
 
     #[test]

@@ -93,6 +93,7 @@ impl Handshakes {
         stream.set_nodelay(true)?;
         let mut remote = Remote {
             has_caller: false.into(),
+            hold: Default::default(),
             address: stream.peer_addr()?,
             skips_tls: self.tls.is_some(),
             certificate: None,

@@ -1,11 +1,15 @@
-//! The error type shared by the upper crates: a kind for programs and a message for people.
+//! The error type shared by the upper crates: a kind and facts for programs, and a message for people.
+
+mod facts;
+
+pub use facts::{ErrorFacts, Reason};
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
 
 /// What the caller should do next. Failures that call for the same reaction
-/// share a kind; the message tells them apart.
+/// share a kind; the [`Reason`] and the message tell them apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorKind {
@@ -35,15 +39,27 @@ pub enum ErrorKind {
     Denied,
 }
 
-/// An error with its kind, one sentence for the reader, and its cause.
+impl ErrorKind {
+    /// Whether such a failure can end a request at any point, so that its outcome is unknown.
+    fn interrupts(self) -> bool {
+        matches!(self, Self::Deadline | Self::Cancelled | Self::Internal)
+    }
+}
+
+/// An error with its kind, its [facts](ErrorFacts), one sentence for the reader, and its cause.
 #[derive(Debug)]
 pub struct Error {
     kind: ErrorKind,
+    reason: Reason,
+    may_be_applied: bool,
     message: String,
     retry_after: Option<Duration>,
     earliest_micros: Option<u64>,
     source: Option<Box<dyn std::error::Error + Send + Sync>>,
 }
+
+// Every `Result` has room for an error. Its facts lie flat, where two of them fill padding.
+const _: () = assert!(size_of::<Error>() <= 80);
 
 /// The result of everything that can fail from `engine` upwards.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -65,6 +81,8 @@ impl Error {
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
         Self {
             kind,
+            reason: Reason::Other,
+            may_be_applied: kind.interrupts(),
             message: message.into(),
             retry_after: None,
             earliest_micros: None,
@@ -94,6 +112,50 @@ impl Error {
         self
     }
 
+    /// Names the reason, by which programs decide.
+    #[must_use]
+    pub fn because(mut self, reason: Reason) -> Self {
+        self.reason = reason;
+        self
+    }
+
+    /// Why the request failed.
+    pub fn reason(&self) -> Reason {
+        self.reason
+    }
+
+    /// Says that the request may have taken effect, or still may, also in part. Errors of the kinds
+    /// `Deadline`, `Cancelled` and `Internal` say so from the start.
+    #[must_use]
+    pub fn in_doubt(mut self) -> Self {
+        self.may_be_applied = true;
+        self
+    }
+
+    /// Whether the request may have taken effect.
+    pub fn may_be_applied(&self) -> bool {
+        self.may_be_applied
+    }
+
+    /// All that it tells programs beside its kind.
+    pub fn facts(&self) -> ErrorFacts {
+        let Self { reason, may_be_applied, retry_after, earliest_micros, .. } = *self;
+        ErrorFacts { reason, may_be_applied, retry_after, earliest_micros }
+    }
+
+    /// Replaces its facts.
+    #[must_use]
+    pub fn with_facts(self, facts: ErrorFacts) -> Self {
+        let ErrorFacts { reason, may_be_applied, retry_after, earliest_micros } = facts;
+        Self { reason, may_be_applied, retry_after, earliest_micros, ..self }
+    }
+
+    /// An error of the same kind and facts, with another sentence and without the cause.
+    #[must_use]
+    pub fn reworded(&self, message: impl Into<String>) -> Self {
+        Self::new(self.kind, message).with_facts(self.facts())
+    }
+
     /// Says when the same request may succeed.
     #[must_use]
     pub fn retry_after(mut self, wait: Duration) -> Self {
@@ -110,7 +172,7 @@ impl Error {
     #[must_use]
     pub fn reaching_back_to(mut self, earliest_micros: u64) -> Self {
         self.earliest_micros = Some(earliest_micros);
-        self
+        self.because(Reason::OutOfReach)
     }
 
     /// The earliest moment in reach, if a moment or a cursor was refused.

@@ -146,6 +146,7 @@ mod clock;
 mod collection;
 mod column_index;
 mod error;
+pub mod frozen;
 mod ids;
 mod ids_from;
 mod index;
@@ -174,7 +175,7 @@ pub use cancel::{Cancel, Stopped};
 pub use clock::{Clock, SystemClock, TestClock};
 pub use collection::{CollectionSpec, SegmentLimits, Ttl, check_object_name};
 pub use column_index::ColumnIndex;
-pub use error::{Error, ErrorKind, Result};
+pub use error::{Error, ErrorFacts, ErrorKind, Reason, Result};
 pub use ids::{
     CollectionId, ColumnId, DatabaseId, GroupId, NodeId, ReplicaId, RequestId, RowId, SegmentId,
     ShardId, Version,

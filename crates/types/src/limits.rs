@@ -12,7 +12,7 @@ pub const COLUMNS_MAX: usize = 256;
 /// they have, so six such columns can already make 64 segments out of one.
 pub const NULLABLE_VECTORS_MAX: usize = 6;
 
-/// Exports that a server runs at once. Each keeps replaced segments in memory and on disk.
+/// Exports that a server runs at once for one caller. Each keeps replaced segments in memory and on disk.
 pub const EXPORTS_MAX: usize = 16;
 
 /// Seconds for which an export waits for its reader, or for room in the server, before it gives

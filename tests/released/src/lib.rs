@@ -6,6 +6,7 @@
 mod traits;
 pub mod v0_11_0;
 pub mod v0_1_0;
+pub mod v0_35_0;
 
 /// Compiles while the pattern covers the whole type.
 macro_rules! whole {

@@ -93,6 +93,8 @@ class Load:
         except BaseException as error:
             for flight in self._flights:
                 flight.answer.cancel()
+            if isinstance(error, Error) and (self._row_count or self._flights):
+                error.may_be_applied = True
             if self._row_count:
                 more = "" if error is self._failure_of_source else " More may have been written."
                 error.add_note(f"{self._row_count:,} rows were acknowledged.{more}")

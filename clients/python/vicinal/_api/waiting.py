@@ -20,7 +20,7 @@ async def call_patiently(
         try:
             answer: Message = await (begun or channel.call(method, request))
         except ResourceExhausted as error:
-            wait = error.retry_after if str(error).startswith("model `") else None
+            wait = error.retry_after if error.reason == "MODEL_FAILED" else None
             if wait is None or not channel.settings.retries:
                 raise
         else:

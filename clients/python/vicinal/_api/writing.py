@@ -10,7 +10,7 @@ from .._data.schema import Schema
 from .._data.tables import Source
 from .._data.values import filter_message, is_many
 from .._names import listed
-from ..errors import InvalidArgument, PermissionDenied, Unimplemented
+from ..errors import Error, InvalidArgument, PermissionDenied, Unimplemented
 from ..types import Copies, Count, Key, Message, Names, Parameters, Progress, Written
 from .copies import counted, weakest
 from .embedding import with_vector
@@ -160,7 +160,11 @@ async def delete(
         positions: list[Message] = []
         for start in range(0, len(distinct), SLICE_ROWS):
             wanted = ids_message(distinct[start : start + SLICE_ROWS], schema)
-            answer = await remote.call("Rows/Delete", {"ids": wanted, "key": tenant})
+            try:
+                answer = await remote.call("Rows/Delete", {"ids": wanted, "key": tenant})
+            except Error as error:
+                error.may_be_applied |= start > 0
+                raise
             deleted, copies = deleted + answer["deleted"], weakest(copies, answer)
             positions += answer["positions"]
         return counted(deleted, copies, positions)

@@ -22,7 +22,22 @@ _PROXY_CODES = {
     **dict.fromkeys([413, 429], "resource_exhausted"),
     **dict.fromkeys([502, 503, 504], "unavailable"),
 }
-# A server's refusal has one of these unless nothing was changed.
+REASONS = (
+    *("OTHER", "OVERLOADED", "BUSY", "RATE_LIMITED", "QUOTA_EXCEEDED", "MEMORY_FULL", "DISK_FULL"),
+    *("MODEL_FAILED", "OUT_OF_REACH", "HISTORY_OFF"),
+)
+
+# A server that sends no fields names a limit by these phrases. The first match counts.
+_LIMIT_PHRASES = {
+    "the server is overloaded": "OVERLOADED",
+    "has used up its quota": "RATE_LIMITED",
+    "its quota is": "QUOTA_EXCEEDED",
+    "memory.limit_bytes": "MEMORY_FULL",
+    "storage.disk_reserve_bytes": "DISK_FULL",
+    "try again": "BUSY",
+}
+# Its refusal has one of these codes or phrases unless nothing was changed.
+_INTERRUPTIONS = ("deadline_exceeded", "canceled", "internal", "unknown", "data_loss")
 _DOUBT = re.compile("may still happen|the write is applied|and was applied in|may have their part")
 
 
@@ -35,6 +50,7 @@ class Failure(Exception):
         super().__init__(text)
         self.code, self.text = code, text
         self.is_refusal, self.may_be_applied = is_refusal, may_be_applied
+        self.reason = "OTHER"
         self.retry_after: float | None = None
         self.earliest_us: int | None = None
         self.headers: Mapping[str, str] = {}
@@ -45,7 +61,9 @@ class Failure(Exception):
 
     def error(self) -> errors.Error:
         number = _CODES.index(self.code if self.code in _CODES else "unknown")
-        return errors.from_code(number, self.text, self.retry_after, self.earliest_us)
+        return errors.from_code(
+            number, self.text, self.retry_after, self.earliest_us, self.reason, self.may_be_applied
+        )
 
 
 def parse(address: str, status: int, headers: Mapping[str, str], body: bytes) -> Message:
@@ -70,15 +88,31 @@ def parse(address: str, status: int, headers: Mapping[str, str], body: bytes) ->
 
 def _refusal(found: Message) -> Failure:
     text = found["message"] or found["code"]
-    is_in_doubt = bool(_DOUBT.search(text))
-    failure = Failure(found["code"], text, is_refusal=True, may_be_applied=is_in_doubt)
+    failure = Failure(found["code"], text, is_refusal=True)
+    if "reason" in found:
+        failure.reason = found["reason"] if found["reason"] in REASONS else "OTHER"
+        failure.may_be_applied = found["may_be_applied"]
+    else:
+        failure.reason = _reason_by_phrases(failure.code, text)
+        failure.may_be_applied = failure.code in _INTERRUPTIONS or bool(_DOUBT.search(text))
     if "earliest_us" in found:
+        failure.reason = "OUT_OF_REACH"
         failure.earliest_us = int(found["earliest_us"])
     for detail in found["details"]:
         # The header `Retry-After` has only whole seconds.
         if detail["type"] == "google.rpc.RetryInfo":
             failure.retry_after = _seconds(base64.b64decode(detail["value"] + "==")[2:])
     return failure
+
+
+def _reason_by_phrases(code: str, text: str) -> str:
+    if code in ("resource_exhausted", "unavailable") and text.startswith("model `"):
+        return "MODEL_FAILED"
+    if code == "resource_exhausted":
+        return next((name for phrase, name in _LIMIT_PHRASES.items() if phrase in text), "OTHER")
+    if code == "invalid_argument" and "history.keep_s is 0" in text:
+        return "HISTORY_OFF"
+    return "OTHER"
 
 
 def _seconds(duration: bytes) -> float:

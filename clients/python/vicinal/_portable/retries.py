@@ -48,6 +48,7 @@ class Retries:
         try:
             return await self._repeat(attempt)
         except Failure as failure:
+            failure.may_be_applied = doubt_count > 0
             if is_write and doubt_count:
                 failure.add_doubt()
             raise failure.error() from None
@@ -82,7 +83,7 @@ class Retries:
         """The seconds before the next attempt, or None if the failure is final."""
         hint = failure.retry_after
         # The server has tried its model as often as is of use.
-        may_pass = failure.code == "unavailable" and not failure.text.startswith("model `")
+        may_pass = failure.code == "unavailable" and failure.reason != "MODEL_FAILED"
         if retry >= self._retries or hint is None and not may_pass:
             return None
         # The caller's own random numbers must not depend on retries.
@@ -93,7 +94,7 @@ class Retries:
         has_waited = failure.is_refusal and len(self._nodes.links) > 1
         if self._timeout and spent_s + wait > self._timeout and (hint is not None or has_waited):
             return None
-        if failure.text.startswith("the server is overloaded"):
+        if failure.reason == "OVERLOADED" and failure.code == "resource_exhausted":
             if self._owed_calls + _CALLS_PER_RETRY > _RETRIES_IN_A_ROW * _CALLS_PER_RETRY:
                 return None
             self._owed_calls += _CALLS_PER_RETRY

@@ -121,6 +121,11 @@ impl Registry {
                 grant.right
             )));
         }
+        if grant.rows.is_some() && grant.has_history {
+            return Err(Error::invalid(
+                "`history` does not go with a row rule, since old rows that pass it may have been somebody else's; leave one out",
+            ));
+        }
         let mut role = if self.roles.contains_key(name) {
             self.changeable_role(name)?
         } else {

@@ -18,7 +18,7 @@ fn stored() -> Registry {
 
 fn grant(right: Right, scope: &str, rows: Option<&str>) -> Grant {
     let rows = rows.map(|text| RowRule::parse(text).expect("a rule"));
-    Grant { right, scope: scope.parse().expect("a scope"), rows }
+    Grant { right, scope: scope.parse().expect("a scope"), rows, has_history: false }
 }
 
 #[track_caller]

@@ -39,6 +39,10 @@ pub enum Command {
         /// For all rows, even if the grant had a row rule until now. Do not ask.
         #[arg(long, conflicts_with = "rows")]
         all_rows: bool,
+
+        /// For all rows, and in the feed of changes also for their replaced and deleted versions.
+        #[arg(long, conflicts_with = "rows")]
+        history: bool,
     },
 
     /// Take a grant from a role.
@@ -77,6 +81,7 @@ pub struct GrantArgs {
 enum Rows<'a> {
     Where(&'a str),
     All,
+    AllWithHistory,
     /// All rows, which may be an oversight.
     Unsaid,
 }
@@ -85,9 +90,10 @@ enum Rows<'a> {
 pub fn run(command: &Command) -> Result<(), Failure> {
     block_on(async {
         match command {
-            Command::Grant { args, rows, all_rows } => {
+            Command::Grant { args, rows, all_rows, history } => {
                 let rows = match rows {
                     Some(rule) => Rows::Where(rule),
+                    None if *history => Rows::AllWithHistory,
                     None if *all_rows => Rows::All,
                     None => Rows::Unsaid,
                 };
@@ -125,11 +131,25 @@ async fn grant(args: &GrantArgs, rows: Rows<'_>) -> Result<(), Failure> {
     let rule = if let Rows::Where(rule) = rows { Some(rule.to_owned()) } else { None };
     let new = proto::Grant { right: args.right.into(), scope: args.scope(), rows: rule };
     let request = proto::GrantRightRequest { role: args.role.clone(), grant: Some(new.clone()) };
-    let mut answer = client.grant_reviewed(request).await?;
+    let had_history = has_history(&client, args).await?;
+    let mut answer = match rows {
+        Rows::AllWithHistory => client.grant_with_history(request).await?,
+        Rows::Where(_) | Rows::All | Rows::Unsaid => client.grant_reviewed(request).await?,
+    };
+    let mut granted = rows_words(&new);
+    if rows == Rows::AllWithHistory || had_history {
+        if has_history(&client, args).await? {
+            granted.push_str(" with their history");
+        } else {
+            answer.warnings.push(
+                "the grant is without history; that needs --history, and a server with feature level 17".to_owned(),
+            );
+        }
+    }
     let before = answer.replaced.as_ref().map(|old| format!("; before: {}", rows_words(old)));
     let (role, before) = (&args.role, before.unwrap_or_default());
     let words = args.words();
-    output::note(format_args!("granted {words} to role `{role}`: {}{before}", rows_words(&new)));
+    output::note(format_args!("granted {words} to role `{role}`: {granted}{before}"));
     if rows == Rows::Unsaid && !is_asked && answer.replaced.is_some_and(|old| old.rows.is_some()) {
         answer.warnings.push(format!(
             "the row rule is gone, so role `{role}` now has all rows; grant it again with --rows, or give --all-rows if you mean that"
@@ -137,6 +157,13 @@ async fn grant(args: &GrantArgs, rows: Rows<'_>) -> Result<(), Failure> {
     }
     warn(&answer.warnings);
     Ok(())
+}
+
+async fn has_history(client: &Client, args: &GrantArgs) -> Result<bool, Failure> {
+    let roles = client.roles().await?;
+    Ok(roles
+        .iter()
+        .any(|role| role.name == args.role && role.history_scopes.contains(&args.scope())))
 }
 
 /// Asks at the terminal before a grant drops a row rule.
@@ -165,7 +192,11 @@ fn rows_words(grant: &proto::Grant) -> String {
 pub(super) fn role_json(role: &proto::Role) -> serde_json::Value {
     let grant = |grant: &proto::Grant| json!({ "right": right_name(grant.right()), "scope": grant.scope, "rows": grant.rows });
     let grants: Vec<_> = role.grants.iter().map(grant).collect();
-    json!({ "role": role.name, "is_built_in": role.is_built_in, "grants": grants })
+    let mut shown = json!({ "role": role.name, "is_built_in": role.is_built_in, "grants": grants });
+    if !role.history_scopes.is_empty() {
+        shown["history_scopes"] = json!(role.history_scopes);
+    }
+    shown
 }
 
 pub(super) fn print_roles(roles: &[proto::Role]) -> Result<(), Failure> {
@@ -175,7 +206,9 @@ pub(super) fn print_roles(roles: &[proto::Role]) -> Result<(), Failure> {
             grid.row([role.name.clone(), "none".to_owned()]);
         }
         for grant in &role.grants {
-            let rows = grant.rows.clone().unwrap_or_else(|| "all".to_owned());
+            let has_history = role.history_scopes.contains(&grant.scope);
+            let all = if has_history { "all, with history" } else { "all" };
+            let rows = grant.rows.clone().unwrap_or_else(|| all.to_owned());
             grid.row([role.name.clone(), right_name(grant.right()), grant.scope.clone(), rows]);
         }
     }

@@ -55,6 +55,10 @@ pub enum Command {
     #[command(after_help = "Examples:\n  vicinal users list --json")]
     List(Listing),
 
+    /// End the console sessions of all users and keys. Passwords and keys stay valid.
+    #[command(after_help = "Examples:\n  vicinal users end-sessions")]
+    EndSessions(Connection),
+
     /// Get back into a stopped server whose admin credentials are lost.
     #[command(after_help = reset::EXAMPLES)]
     Reset(reset::Args),
@@ -102,6 +106,13 @@ pub fn run(command: &Command) -> Result<(), Failure> {
     match command {
         Command::Create(args) => block_on(create(args)),
         Command::Update(args) => block_on(update(args)),
+        Command::EndSessions(connection) => block_on(async {
+            connection.connect().await?.end_sessions().await?;
+            output::note(
+                "ended the sessions of all users and keys; one with a JWT ends with its token",
+            );
+            Ok(())
+        }),
         Command::Password(args) => block_on(async {
             let client = args.connection.connect().await?;
             client.change_password(&new_password(args.new_password_file.as_deref())?).await?;

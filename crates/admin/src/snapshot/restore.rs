@@ -131,7 +131,14 @@ async fn restore(
     if let Some(it) = access {
         let counts = [(it.users, "user"), (it.keys, "key"), (it.roles, "role")];
         let counts = counts.map(|(count, noun)| plural(count.into(), noun));
-        output::note(format_args!("restored {}", counts.join(", ")));
+        // An earlier server does not name it.
+        let is_other = !it.snapshot.is_empty() && it.snapshot != snapshot;
+        let source = if is_other {
+            format!(", from the earlier snapshot {}", it.snapshot)
+        } else {
+            String::new()
+        };
+        output::note(format_args!("restored {}{source}", counts.join(", ")));
         for name in it.left_out {
             output::note(format_args!("left out {name}, which would replace this server's admin"));
         }

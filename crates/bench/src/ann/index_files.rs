@@ -21,7 +21,8 @@ const VERSION: u16 = 1;
 pub(super) fn fingerprint(params: &IndexParams, vectors: &Vectors) -> u64 {
     let kind = vectors.vector_type();
     let mut hasher = Xxh3::new();
-    hasher.update(format!("{params:?} {kind:?} {}", vectors.len()).as_bytes());
+    hasher
+        .update(&serde_json::to_vec(&(params, kind, vectors.len())).expect("parameters are JSON"));
     hasher.update(vectors.bytes());
     hasher.digest()
 }

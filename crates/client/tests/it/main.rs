@@ -3,6 +3,7 @@
 mod cluster;
 mod connections;
 mod frozen;
+mod retries;
 mod server;
 
 use server::Script;

@@ -8,7 +8,7 @@ use super::writing::{Writer, places};
 use super::{TICK, declaration};
 use std::collections::HashSet;
 use std::hash::{Hash as _, Hasher as _};
-use vicinal_client::{Apply, Code, Cursor, Export, Result, Rows};
+use vicinal_client::{Apply, Code, Cursor, Export, Result, Rows, Value};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 use vicinal_terminal::tenant::Keyed;
@@ -168,7 +168,7 @@ impl Digests {
     }
 }
 
-/// The columns are summed, since their order may differ. Printed floats tell all bits apart.
+/// The columns are summed, since their order may differ.
 fn digest(writer: &Writer, rows: &Rows, row: usize) -> [u64; 2] {
     let mut name = Xxh3Default::new();
     writer.name(rows, row).hash(&mut name);
@@ -177,9 +177,29 @@ fn digest(writer: &Writer, rows: &Rows, row: usize) -> [u64; 2] {
         column.hash(&mut hash);
         match rows.vector_bytes(column, row) {
             Some(bytes) => bytes.hash(&mut hash),
-            None => format!("{:?}", rows.value(column, row)).hash(&mut hash),
+            None => hash_value(&rows.value(column, row).unwrap_or(Value::Null), &mut hash),
         }
         hash.finish()
     };
     [name.finish(), rows.column_names().map(cell).fold(0, u64::wrapping_add)]
+}
+
+fn hash_value(value: &Value<'_>, hash: &mut Xxh3Default) {
+    std::mem::discriminant(value).hash(hash);
+    match value {
+        Value::Null => {}
+        Value::Bool(truth) => truth.hash(hash),
+        Value::Int(number) | Value::Timestamp(number) => number.hash(hash),
+        Value::Float32(number) => number.to_bits().hash(hash),
+        Value::Float(number) => number.to_bits().hash(hash),
+        Value::Text(text) | Value::Json(text) => text.hash(hash),
+        Value::Vector(elements) => {
+            elements.len().hash(hash);
+            elements.iter().for_each(|element| element.to_bits().hash(hash));
+        }
+        Value::Array(items) => {
+            items.len().hash(hash);
+            items.iter().for_each(|item| hash_value(item, hash));
+        }
+    }
 }

@@ -4,6 +4,7 @@ use super::site::{Place, Site};
 use vicinal_api::v1;
 use vicinal_client::{Apply, Code, CollectionSpec, Result};
 use vicinal_terminal::output;
+use vicinal_types::frozen::{list, optional, quoted};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// A declaration of the primary.
@@ -52,7 +53,7 @@ pub(super) async fn follow(standby: &Site, place: &Place, news: News<'_>) -> Res
     let is_untold =
         new.iter().any(|name| !old.contains(name) && !news.added.iter().any(|of| of == name));
     // A repeat finds the same name, and so makes no second clone.
-    let kept = place.kept(xxh3_64(format!("{:?} {old:?}", news.cursor).as_bytes()) >> 32);
+    let kept = place.kept(clone_number(news.cursor.as_deref(), &old));
     // The column itself cannot stay: if it is required, it refuses the writes that lack it.
     if is_renewed || old.iter().any(|name| !new.contains(name)) {
         match copy.clone_as(&kept.name).send().await {
@@ -79,4 +80,22 @@ pub(super) async fn follow(standby: &Site, place: &Place, news: News<'_>) -> Res
         client.apply(wanted.into(), Apply::Now).await?;
     }
     Ok(if is_stale { Fit::NotItsRows } else { Fit::Whole })
+}
+
+/// The number in the name of the clone that keeps these columns. Every release finds the same.
+fn clone_number(cursor: Option<&str>, columns: &[&str]) -> u64 {
+    let cursor = optional(cursor.map(quoted));
+    let columns = list(columns.iter().copied().map(quoted));
+    xxh3_64(format!("{cursor} {columns}").as_bytes()) >> 32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clones_keep_their_numbers() {
+        assert_eq!(clone_number(Some("BgE"), &["v", "title"]), 0xffb9_2bb7);
+        assert_eq!(clone_number(None, &["v"]), 0x30ce_2e80);
+    }
 }

@@ -14,7 +14,31 @@ use vicinal_types::{CollectionId, Error, GroupId, RequestId, Result};
 /// The time that a declaration gives the store and the nodes to show the marker.
 pub(super) const MARKER_TIME: Duration = Duration::from_secs(20);
 
+/// A program below this feature level knows a change only by the id that its caller gave.
+const BOUND_IDS_LEVEL: u32 = 15;
+
 impl Engine {
+    /// Whether other nodes may still record changes under their callers' own ids. If so,
+    /// [`id_of_change`](Self::id_of_change) needs a fresh catalogue.
+    pub fn may_record_plain_ids(&self) -> bool {
+        self.catalogue().level_in_force() < BOUND_IDS_LEVEL
+    }
+
+    /// Chooses between the id that a caller gave, and the one that `bind` ties to the request. A
+    /// retry gets the id of its first attempt. A first attempt gets one that every node looks for.
+    pub fn id_of_change(
+        &self,
+        plain: RequestId,
+        bind: impl FnOnce(RequestId) -> RequestId,
+    ) -> RequestId {
+        let bound = bind(plain);
+        let recorded = self.catalogue().read(|state| {
+            [bound, plain].into_iter().find(|id| state.outcome_of(Some(*id)).is_some())
+        });
+        recorded
+            .unwrap_or_else(|| if self.level_of_nodes() < BOUND_IDS_LEVEL { plain } else { bound })
+    }
+
     /// Waits until this node's catalogue has every change that was acknowledged before the call.
     /// While nothing changes, that takes one round trip to the voters and touches no log. A node
     /// whose voters hang may answer up to an election time late.
@@ -79,7 +103,8 @@ impl Engine {
             // The receiver is there until it has the outcome.
             let _ = sender.send(outcome);
         }));
-        let stopped = |_| Error::unavailable("the node stopped before the request was done");
+        let stopped =
+            |_| Error::unavailable("the node stopped before the request was done").in_doubt();
         self.receive(&receiver).map_err(stopped)?
     }
 
@@ -97,7 +122,9 @@ impl Engine {
         let (to, data) =
             ((CollectionId::default(), GroupId::CATALOGUE), cluster.encode(&command, request));
         match self.wait_for(|done| cluster.submit(to, data, done))? {
-            Applied::Catalogue(outcome, index) => self.await_nodes(index).map(|()| outcome),
+            Applied::Catalogue(outcome, index) => {
+                self.await_nodes(index).map(|()| outcome).map_err(Error::in_doubt)
+            }
             Applied::Shard(_) => Err(Error::internal("the catalogue answered as a shard")),
         }
     }

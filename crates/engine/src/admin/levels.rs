@@ -73,7 +73,7 @@ impl Engine {
     }
 
     /// The highest level that every node can apply.
-    fn level_of_nodes(&self) -> u32 {
+    pub(super) fn level_of_nodes(&self) -> u32 {
         let roster = self.cluster().peers.roster();
         roster.nodes.values().map(|entry| entry.applicant.level).fold(FEATURE_LEVEL, u32::min)
     }

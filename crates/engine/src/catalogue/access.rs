@@ -47,6 +47,10 @@ impl AccessRecords {
         self.texts().any(has_rule_with_functions)
     }
 
+    pub(super) fn has_history_grant(&self) -> bool {
+        self.texts().any(has_history_grant)
+    }
+
     /// Lists the records.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         self.texts.values().map(Arc::as_ref)
@@ -89,6 +93,11 @@ pub(super) fn has_extended_rule(record: &str) -> bool {
 /// The same for the second extension of filters.
 pub(super) fn has_rule_with_functions(record: &str) -> bool {
     record.contains(r#""has_second_extension":true"#)
+}
+
+/// The same for a grant with history. A claim may have that name, so only roles are looked at.
+pub(super) fn has_history_grant(record: &str) -> bool {
+    record.starts_with(r#"{"role":"#) && record.contains(r#""has_history":true"#)
 }
 
 impl std::fmt::Debug for AccessRecords {

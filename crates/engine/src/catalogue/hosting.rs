@@ -100,6 +100,7 @@ impl Catalogue {
         names.access = state.access.clone();
         names.next_group = GroupId(state.next_group);
         names.secrets = state.secrets.clone();
+        names.sessions = state.sessions_in_force();
         names.clear_aliases();
         for (database, alias, collection) in state.aliases() {
             names.add_alias(database, alias, collection);

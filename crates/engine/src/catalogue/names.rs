@@ -45,6 +45,7 @@ pub(crate) struct Names {
     pub(crate) declared: BTreeMap<String, Arc<Database>>,
     pub(crate) access: AccessRecords,
     pub(crate) secrets: Secrets,
+    pub(crate) sessions: Option<Secrets>,
     /// All groups so far have lower numbers.
     pub(crate) next_group: GroupId,
 }
@@ -103,6 +104,14 @@ impl Names {
                 "there is no collection or alias `{name}` in database `{database}`; create it first"
             ))
         })
+    }
+
+    /// Whether a database that had this name and number still exists. Without a number, it surely does
+    /// only if no database before today's was ever dropped, since numbers are given in order.
+    pub(crate) fn has_database(&self, name: &str, id: Option<DatabaseId>) -> bool {
+        let Some(today) = self.declared.get(name) else { return false };
+        let earlier = self.declared.values().filter(|other| other.id.0 < today.id.0);
+        id.map_or_else(|| earlier.count() == today.id.0 as usize, |id| id == today.id)
     }
 
     /// The collection of a number, unless it was dropped.

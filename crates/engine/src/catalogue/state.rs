@@ -21,7 +21,8 @@ mod store;
 
 pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
 pub(crate) use databases::DatabaseCommand;
-pub(crate) use nodes::{ClusterCommand, Secrets, ShardChange};
+pub use nodes::Secrets;
+pub(crate) use nodes::{ClusterCommand, ShardChange};
 pub use notes::NotesChange;
 pub(crate) use notes::NotesCommand;
 pub(crate) use places::{Birth, Place};
@@ -117,6 +118,8 @@ pub(crate) enum CatalogueCommand {
     DropAlias { database: String, alias: String },
     /// Changes users, keys and roles, if they are still at that version.
     Access { version: u64, edits: AccessEdits },
+    /// Replaces the secrets for sessions, if they are still at that version.
+    Sessions(Secrets),
     /// Holds the feature level that may be written. It never has a request id, because earlier
     /// releases could not read its remembered outcome.
     HoldLevel {
@@ -145,7 +148,7 @@ impl CatalogueCommand {
             Self::Drop { .. } | Self::DropColumn { .. } | Self::DropAlias { .. } => true,
             Self::ChangeText { change, .. } => matches!(change, TextChange::Drop(_)),
             // A leaked key must be revoked on a full disk, too.
-            Self::Access { .. } => true,
+            Self::Access { .. } | Self::Sessions(_) => true,
             // A store is a way out of a full disk.
             Self::OwnStore { .. } => true,
             Self::Notes(notes) => notes.along().is_some_and(Self::makes_room),
@@ -220,6 +223,9 @@ pub(crate) struct State {
     pub(crate) roster: Roster,
     #[serde(default, skip_serializing_if = "Secrets::is_unset")]
     pub(super) secrets: Secrets,
+    /// They sign cookies. Unlike `access`, they go into no snapshot.
+    #[serde(default, skip_serializing_if = "Secrets::is_unset")]
+    sessions: Secrets,
     /// The latest claim on the store, from its first use on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     owner: Option<Owner>,
@@ -300,6 +306,7 @@ impl Default for State {
             level: None,
             roster: Roster::default(),
             secrets: Secrets::default(),
+            sessions: Secrets::default(),
             owner: None,
             requests: Vec::new(),
             later: Later::new(),
@@ -324,7 +331,8 @@ impl State {
         let access = (!self.access.is_empty()).then_some(document::ACCESS);
         let rules = self.access.has_extended_rule().then_some(document::EXTENDED_RULES);
         let functions = self.access.has_rule_with_functions().then_some(document::RULE_FUNCTIONS);
-        let rules = rules.into_iter().chain(functions);
+        let grants = self.access.has_history_grant().then_some(document::HISTORY_GRANTS);
+        let rules = rules.into_iter().chain(functions).chain(grants);
         let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
         let cluster = (!self.roster.is_empty()).then_some(document::CLUSTER);
         let splits = self.knows_splits().then_some(document::SCALING);
@@ -419,6 +427,9 @@ impl State {
             CatalogueCommand::Access { version, edits } => {
                 self.access.apply(version, edits).map(|()| CatalogueOutcome::AccessChanged)
             }
+            CatalogueCommand::Sessions(next) => {
+                self.sessions.replace(next).map(|()| CatalogueOutcome::AccessChanged)
+            }
             CatalogueCommand::HoldLevel { level, of_rows } => self.hold_level(level, of_rows),
             CatalogueCommand::Cluster(command) => self.change_cluster(command),
             CatalogueCommand::OwnStore { previous, owner } => self.own_store(previous, owner),
@@ -446,7 +457,7 @@ impl State {
     }
 
     /// The outcome of the first attempt, if a request is repeated.
-    fn outcome_of(&self, request: Option<RequestId>) -> Option<&CatalogueOutcome> {
+    pub(crate) fn outcome_of(&self, request: Option<RequestId>) -> Option<&CatalogueOutcome> {
         self.requests.iter().find(|(known, _)| Some(*known) == request).map(|(_, outcome)| outcome)
     }
 

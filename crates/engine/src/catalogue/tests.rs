@@ -43,6 +43,7 @@ const COMMANDS: &[&str] = &[
     r#"{"set_alias":{"database":"default","alias":"latest","collection":"docs"}}"#,
     r#"{"drop_alias":{"database":"default","alias":"latest"}}"#,
     r#"{"access":{"version":4,"edits":{"ada":"a record","bob":null}}}"#,
+    r#"{"sessions":{"version":4,"text":"a text"}}"#,
     r#"{"hold_level":{"level":16,"of_rows":15}}"#,
     r#"{"cluster":{"remove":{"node":2}}}"#,
     r#"{"own_store":{"previous":1,"owner":{"number":2,"nonce":"00ff"}}}"#,

@@ -114,7 +114,9 @@ impl Pending {
             0 => error,
             _ => Error::unavailable(format!(
                 "{error}; the write may still happen, so repeat it with the same request id"
-            )),
+            ))
+            .because(error.reason())
+            .in_doubt(),
         }));
     }
 }
@@ -226,7 +228,9 @@ impl Cluster {
                 Some(_) => Error::unavailable(format!("shard {group} was given up; retry")),
                 None => Error::not_found("the collection was dropped before the write was done"),
             };
-            return self.forwarded.take(id).map_or((), |it| (it.done)(Err(dropped)));
+            return self.forwarded.take(id).map_or((), |it| {
+                (it.done)(Err(if it.unknown > 0 { dropped.in_doubt() } else { dropped }))
+            });
         };
         // Before each attempt, because a node that has just started knows no other clock yet.
         if group != GroupId::CATALOGUE

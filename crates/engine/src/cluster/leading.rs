@@ -114,7 +114,7 @@ impl Cluster {
                 Outcome::Shard(Ok(outcome)) if is_strict && synced < voters && !outcome.is_outdated => {
                     Verdict::Failed(Error::unavailable(format!(
                         "the write is applied, but only {synced} of the {voters} voters of shard {group} have it, and `sync_strict` asks for all; repeat it with the same request id"
-                    )).into())
+                    )).in_doubt().into())
                 }
                 Outcome::Shard(Ok(outcome)) => {
                     Verdict::Applied(Applied::Shard(WriteOutcome { copies, ..outcome }))

@@ -14,7 +14,9 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use vicinal_types::{CollectionId, Error, ErrorKind, GroupId, NodeId, Result, limits};
+use vicinal_types::{
+    CollectionId, Error, ErrorFacts, ErrorKind, GroupId, NodeId, Reason, Result, limits,
+};
 
 const LENGTH_BYTES: usize = 4;
 
@@ -104,6 +106,11 @@ pub(crate) struct Failure {
     retry_after: Option<Duration>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     earliest_micros: Option<u64>,
+    /// A name, so that a later release may add reasons. Earlier releases send none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    reason: Option<Box<str>>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    may_be_applied: bool,
 }
 
 impl From<Error> for Failure {
@@ -113,13 +120,23 @@ impl From<Error> for Failure {
             message: error.to_string(),
             retry_after: error.retry_hint(),
             earliest_micros: error.earliest_micros(),
+            reason: Some(error.reason().name().into()),
+            may_be_applied: error.may_be_applied(),
         }
     }
 }
 
 impl From<Failure> for Error {
-    fn from(Failure { kind, message, retry_after, earliest_micros }: Failure) -> Self {
-        let error = retry_after.into_iter().fold(Self::new(kind, message), Self::retry_after);
+    fn from(failure: Failure) -> Self {
+        let Failure { kind, message, retry_after, earliest_micros, reason, may_be_applied } =
+            failure;
+        let facts = match reason {
+            Some(name) => {
+                ErrorFacts { reason: Reason::named(&name), may_be_applied, ..ErrorFacts::default() }
+            }
+            None => ErrorFacts::from_phrases(kind, &message),
+        };
+        let error = Self::new(kind, message).with_facts(ErrorFacts { retry_after, ..facts });
         earliest_micros.into_iter().fold(error, Self::reaching_back_to)
     }
 }
@@ -228,5 +245,32 @@ mod tests {
         let error = decode_answer(sent).expect_err("an error");
         assert_eq!((error.kind(), error.retry_hint()), (ErrorKind::Exhausted, Some(wait)));
         assert_eq!(error.to_string(), "full");
+    }
+
+    #[test]
+    fn facts_arrive_from_this_release_and_from_others() {
+        let error = Error::exhausted("other words").because(Reason::DiskFull).in_doubt();
+        let sent = error.facts();
+        assert_eq!(decode_answer(encode_answer(Err(error))).expect_err("an error").facts(), sent);
+        let check = |text: &str, reason, may_be_applied| {
+            let error = Error::from(crate::released_texts::read::<Failure>(text));
+            assert_eq!(
+                (error.reason(), error.may_be_applied()),
+                (reason, may_be_applied),
+                "{text}"
+            );
+        };
+        check(r#"{"kind":"unavailable","message":"the write is applied"}"#, Reason::Other, true);
+        check(
+            r#"{"kind":"exhausted","message":"raise memory.limit_bytes"}"#,
+            Reason::MemoryFull,
+            false,
+        );
+        check(r#"{"kind":"invalid","message":"","earliest_micros":1}"#, Reason::OutOfReach, false);
+        check(
+            r#"{"kind":"invalid","message":"may still happen","reason":"NEW"}"#,
+            Reason::Other,
+            false,
+        );
     }
 }

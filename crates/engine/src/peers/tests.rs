@@ -78,6 +78,7 @@ fn heads_of_answers_keep_their_json() {
         r#"{"kind":"not_found","message":"gone","retry_after":null}"#,
         r#"{"kind":"exhausted","message":"full","retry_after":{"secs":2,"nanos":5}}"#,
         r#"{"kind":"invalid","message":"too early","retry_after":null,"earliest_micros":1000}"#,
+        r#"{"kind":"exhausted","message":"full","retry_after":null,"reason":"DISK_FULL","may_be_applied":true}"#,
     ]);
     check::<ErrorKind>(&[
         r#""invalid""#,

@@ -1,19 +1,24 @@
 //! The feed: pages of the rows that were written and deleted behind a cursor.
 
+mod visibility;
+
+pub use visibility::FeedVersions;
+
 use super::Reading;
 use super::feed_cursor::{FeedCursor, redeclared};
-use super::past::{passing, time_text};
+use super::past::time_text;
 use crate::catalogue::Member;
 use crate::handle::CollectionHandle;
 use crate::request::{Collection, Done};
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
-use vicinal_segment::{
-    AnswerMemory, AnswerRoom, CompiledFilter, Size, Source, Wanted, bring, fetch, fetch_keys,
-};
+use vicinal_segment::{AnswerMemory, AnswerRoom, Size, Source, Wanted, bring, fetch, fetch_keys};
 use vicinal_shard::{FeedMark, ListedChange, Listing, ListingScope, Moment, Shard};
 use vicinal_tier::{Caching, Fetcher, Reach};
-use vicinal_types::{Cancel, Error, Ids, Result, RowBatch, Schema, ShardId, SlotRange, limits};
+use vicinal_types::{
+    Cancel, Error, Ids, Reason, Result, RowBatch, Schema, ShardId, SlotRange, limits,
+};
+use visibility::{Liveness, Shown, Visibility};
 
 /// Roughly how long a full page takes. It is enough to send the work to a pool.
 const PAGE_NANOS: u64 = 4_000_000;
@@ -46,6 +51,8 @@ pub struct Changes {
     pub start: FeedStart,
     /// Only rows that pass. One that stops passing comes as deleted.
     pub filter: Option<RowFilter>,
+    /// Whether versions come that have ended since.
+    pub versions: FeedVersions,
     /// None means all.
     pub columns: Vec<String>,
     /// The size of a page of the whole collection, unless one row is larger.
@@ -92,9 +99,9 @@ pub enum Changed {
 /// A page while it is filled.
 struct Pager<'a> {
     collection: &'a Collection,
-    filter: Option<&'a CompiledFilter>,
-    /// The columns of deleted rows, and of written ones.
-    wanted: [Wanted<'a>; 2],
+    visibility: &'a Visibility,
+    deleted_columns: Wanted<'a>,
+    written_columns: Wanted<'a>,
     fetcher: &'a Fetcher,
     room: AnswerRoom,
     bytes_left: usize,
@@ -106,9 +113,26 @@ struct Pager<'a> {
 struct Seen<'a> {
     /// Its place among the changes behind the mark.
     at: usize,
-    /// Its write, and whether the row is written. Neighbours that agree in these share a [`RowChange`].
-    group: (u64, bool),
+    /// The log index of its write.
+    index: u64,
+    is_written: bool,
     source: Source<'a>,
+}
+
+/// A shard while a page reads it.
+#[derive(Clone, Copy)]
+struct ShardRead<'a> {
+    member: &'a Member,
+    shard: &'a Shard,
+    /// The index up to which it showed its writes when the read began.
+    end: u64,
+}
+
+impl Seen<'_> {
+    /// Whether two neighbours go into one [`RowChange`].
+    fn joins(&self, next: &Self) -> bool {
+        self.index == next.index && self.is_written == next.is_written
+    }
 }
 
 impl Changes {
@@ -124,13 +148,13 @@ impl CollectionHandle {
     /// Reads a page of the feed. Only a fresh replica may refuse a cursor for good, and another may have
     /// a longer past. Such a refusal has [`Error::earliest_micros`].
     pub fn changes(&self, asked: Changes, cancel: Cancel, done: Done<ChangesPage>) {
-        let (reading, filter) = match self.feed_reading(asked.filter.as_ref()) {
+        let (reading, visibility) = match self.feed_reading(&asked) {
             Ok(both) => both,
             Err(error) => return done(Err(error)),
         };
         let handle = self.clone();
         let read = move |reading: &Reading, cancel: &Cancel| {
-            handle.read_changes(reading, &asked, filter.as_ref(), cancel)
+            handle.read_changes(reading, &asked, &visibility, cancel)
         };
         self.engine.read_columns(reading, (PAGE_NANOS, false), cancel, done, read);
     }
@@ -156,33 +180,23 @@ impl CollectionHandle {
         (live.info.schema_version > cursor.schema_version).then_some(true).or(has_passed)
     }
 
-    /// The filter leaves out the expiry of rows, since a row comes as deleted when the server deletes it.
-    fn feed_reading(
-        &self,
-        filter: Option<&RowFilter>,
-    ) -> Result<(Reading, Option<CompiledFilter>)> {
+    fn feed_reading(&self, asked: &Changes) -> Result<(Reading, Visibility)> {
         if self.engine.history_keep().is_zero() {
             return Err(Error::invalid(
                 "the feed needs the past, and history.keep_s is 0; set it to the longest pause of a reader",
-            ));
+            )
+            .because(Reason::HistoryOff));
         }
-        let (reading, now) = (self.reading(filter, false)?, self.resources().clock.unix_micros());
-        let ruled = self.ruled(&reading.live, filter)?;
-        let compile = |filter| CompiledFilter::new(&reading.live.info.spec.schema, filter, now);
-        let filter = ruled.as_ref().or(filter).map(compile).transpose()?;
-        if filter.as_ref().is_some_and(CompiledFilter::tests_words) {
-            return Err(Error::invalid(
-                "the filter and the row rule of a feed cannot test words, since the past has no index",
-            ));
-        }
-        Ok((reading.without_filter(), filter))
+        let reading = self.reading(asked.filter.as_ref(), false)?;
+        let visibility = Visibility::new(self, &reading, asked)?;
+        Ok((reading.without_filter(), visibility))
     }
 
     fn read_changes(
         &self,
         reading: &Reading,
         asked: &Changes,
-        filter: Option<&CompiledFilter>,
+        visibility: &Visibility,
         cancel: &Cancel,
     ) -> Result<ChangesPage> {
         let (info, shards) = (&reading.live.info, &reading.live.shards);
@@ -197,8 +211,9 @@ impl CollectionHandle {
             reading.keys.as_ref().map_or(usize::MAX, Vec::len).clamp(1, info.shard_count);
         let mut pager = Pager {
             collection: info,
-            filter,
-            wanted: [Wanted::new(schema, &[])?, asked.wanted(schema)?],
+            visibility,
+            deleted_columns: Wanted::new(schema, &[])?,
+            written_columns: asked.wanted(schema)?,
             fetcher: reading.fetcher.as_deref().unwrap_or(&own),
             room: self.resources().room().unbounded(),
             bytes_left: (asked.bytes_max * marks.len()).div_ceil(shard_count),
@@ -212,12 +227,11 @@ impl CollectionHandle {
             if cursor.is_some() && pager.bytes_left > 0 {
                 cancel.check()?;
                 let listing = shard.files().changes(*mark, self.scope(info, member, asked))?;
-                let listing =
-                    listing.ok_or_else(|| refusal(shard, "the cursor is out of reach"))?;
+                let listing = listing.ok_or_else(|| refusal(shard, OUT_OF_REACH))?;
                 if !listing.knows(*mark) {
                     return Err(refusal(shard, OTHER_HISTORY));
                 }
-                *mark = pager.add(member.group, &listing, *mark)?;
+                *mark = pager.add(ShardRead { member, shard, end }, &listing, *mark)?;
             }
             is_caught_up &= mark.last_whole() >= end;
         }
@@ -298,24 +312,30 @@ impl CollectionHandle {
     }
 }
 
-impl Pager<'_> {
+impl<'a> Pager<'a> {
     /// Adds as many changes behind a mark as fit, and returns the mark behind them.
-    fn add(&mut self, shard: ShardId, listing: &Listing, mark: FeedMark) -> Result<FeedMark> {
+    fn add(&mut self, read: ShardRead<'_>, listing: &Listing, mark: FeedMark) -> Result<FeedMark> {
         let all = listing.behind(mark);
         let some = &all
             [..all.len().min(self.bytes_left.div_ceil(ROW_BYTES_MIN)).min(limits::WRITE_ROWS_MAX)];
-        let (mut seen, mut count) = self.see(listing, some)?;
+        let is_to_end = listing.advance(mark, all.len()).index >= read.end;
+        let liveness = if is_to_end && some.len() == all.len() {
+            Liveness::after(listing, all)
+        } else {
+            Liveness::OfShard { shard: read.shard, splits: read.member.splits }
+        };
+        let (mut seen, mut count) = self.see(listing, some, &liveness)?;
         // The sizes of far values are known only when they have come.
-        let sources = Vec::from_iter(seen.iter().filter(|of| of.group.1).map(|of| of.source));
+        let sources = Vec::from_iter(seen.iter().filter(|of| of.is_written).map(|of| of.source));
         let brought = bring(
             &sources,
-            &|id| self.wanted[1].has(id),
+            &|id| self.written_columns.has(id),
             self.bytes_left,
             (self.fetcher, Caching::Both),
         )?;
         let (mut copies, mut bytes) = (brought.sources(&sources).into_iter(), 0);
         for at in 0..seen.len() {
-            let source = if seen[at].group.1 { copies.next() } else { Some(seen[at].source) };
+            let source = if seen[at].is_written { copies.next() } else { Some(seen[at].source) };
             seen[at].source = source.unwrap_or(seen[at].source);
             let more = bytes + self.size(&seen[..=at]);
             if source.is_none() || more > self.bytes_left && (at > 0 || !self.changes.is_empty()) {
@@ -331,10 +351,10 @@ impl Pager<'_> {
             self.bytes_left.saturating_sub(bytes.max(count * ROW_BYTES_MIN))
         };
         if self.room.take([Size::of_bytes(bytes)].into_iter()) {
-            for same in seen.chunk_by(|a, b| a.group == b.group) {
-                let index = same[0].group.0;
+            for same in seen.chunk_by(Seen::joins) {
+                let index = same[0].index;
                 self.changes.push(RowChange {
-                    position: (shard, index),
+                    position: (read.member.group, index),
                     micros: listing.micros_at(index),
                     what: self.fetch(same),
                 });
@@ -348,16 +368,14 @@ impl Pager<'_> {
         &self,
         listing: &'l Listing,
         changes: &[ListedChange],
+        liveness: &Liveness<'_>,
     ) -> Result<(Vec<Seen<'l>>, usize)> {
         let (mut seen, mut bytes) = (Vec::new(), 0);
         for (first, step) in (0..).step_by(STEP).zip(changes.chunks(STEP)) {
-            let rows = Vec::from_iter(step.iter().flat_map(|of| listing.rows(of)));
-            let passes = passing(self.filter, &rows)?;
-            for (at, change) in step.iter().enumerate() {
-                let [earlier, later] =
-                    [2 * at, 2 * at + 1].map(|at| rows[at].filter(|_| passes[at]));
-                let Some(source) = later.or(earlier) else { continue };
-                seen.push(Seen { at: first + at, group: (change.index, later.is_some()), source });
+            let shown = self.visibility.show(listing, step, liveness)?;
+            for (at, (change, shown)) in step.iter().zip(shown).enumerate() {
+                let Some(Shown { source, is_written }) = shown else { continue };
+                seen.push(Seen { at: first + at, index: change.index, is_written, source });
                 bytes += self.size(&seen);
                 if bytes > self.bytes_left {
                     return Ok((seen, first + at + 1));
@@ -370,20 +388,24 @@ impl Pager<'_> {
     /// What the last of some changes adds to the page.
     fn size(&self, seen: &[Seen<'_>]) -> usize {
         let (last, before) = seen.split_last().expect("there is one");
-        let (wanted, columns) =
-            (&self.wanted[usize::from(last.group.1)], self.collection.spec.schema.columns());
+        let wanted = self.wanted(last);
+        let columns = self.collection.spec.schema.columns();
         let bytes = wanted.size(last.source).most();
-        if before.last().is_some_and(|of| of.group == last.group) {
+        if before.last().is_some_and(|previous| previous.joins(last)) {
             return bytes;
         }
         let named = columns.iter().filter(|of| of.is_shard_key || wanted.has(of.id));
         bytes + CHANGE_BYTES + named.map(|of| of.name.len() + COLUMN_BYTES).sum::<usize>()
     }
 
+    fn wanted(&self, seen: &Seen<'_>) -> &Wanted<'a> {
+        if seen.is_written { &self.written_columns } else { &self.deleted_columns }
+    }
+
     fn fetch(&self, same: &[Seen<'_>]) -> Changed {
         let (schema, sources) = (&self.collection.spec.schema, same.iter().map(|of| of.source));
-        let rows = fetch(schema, &self.wanted[usize::from(same[0].group.1)], sources.clone());
-        match same[0].group.1 {
+        let rows = fetch(schema, self.wanted(&same[0]), sources.clone());
+        match same[0].is_written {
             true => Changed::Written(rows),
             false => {
                 Changed::Deleted(rows.ids, schema.shard_key().map(|key| fetch_keys(key, sources)))
@@ -391,6 +413,8 @@ impl Pager<'_> {
         }
     }
 }
+
+const OUT_OF_REACH: &str = "the cursor is out of reach";
 
 const OTHER_HISTORY: &str =
     "the cursor is of another history, as after a recovery that has lost writes";

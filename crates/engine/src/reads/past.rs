@@ -5,7 +5,7 @@ use std::time::Duration;
 use vicinal_segment::{CompiledFilter, Source};
 use vicinal_shard::Moment;
 use vicinal_types::limits::CLOCK_AHEAD_MAX;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// The values of so many rows always fit into one Arrow array.
 const FILTERED_MAX: usize = 32;
@@ -16,7 +16,8 @@ impl Engine {
         if self.options().history.keep.is_zero() {
             return Err(Error::invalid(
                 "this node keeps no past, since history.keep_s is 0; restore a snapshot",
-            ));
+            )
+            .because(Reason::HistoryOff));
         }
         Ok(())
     }

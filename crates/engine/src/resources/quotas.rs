@@ -15,7 +15,7 @@ use std::collections::HashMap;
 use std::iter::Sum;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_types::{Clock, Error, Quota, Quotas, Result};
+use vicinal_types::{Clock, Error, Quota, Quotas, Reason, Result};
 
 /// The database of collections that name none.
 const DEFAULT_DATABASE: &str = "default";
@@ -192,6 +192,7 @@ impl Meter {
         Err(Error::exhausted(format!(
             "{whose} has used up its quota {name} {limit}; come again in {ms} ms or ask for a larger quota"
         ))
+        .because(Reason::RateLimited)
         .retry_after(wait))
     }
 

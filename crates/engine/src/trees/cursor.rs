@@ -42,6 +42,11 @@ impl Cursor {
         bytes
     }
 
+    /// The hash of the search that a cursor is of.
+    pub(super) fn search_hash(bytes: &[u8]) -> Option<u64> {
+        Some(u64::from_le_bytes(*bytes.strip_prefix(&[BY_KEYS])?.first_chunk()?))
+    }
+
     /// None unless it is of this search, which has `word_count` words.
     pub(super) fn decode(
         bytes: &[u8],

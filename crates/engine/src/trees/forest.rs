@@ -15,14 +15,14 @@ use std::sync::Arc;
 use vicinal_filter::RowFilter;
 use vicinal_postings::Bm25;
 use vicinal_segment::{
-    MultiQuery, Recipe, RowName, filter_of_keys, fixed_keys, has_text_keys, listed,
+    MultiQuery, Recipe, RowName, SearchMemory, filter_of_keys, fixed_keys, has_text_keys, listed,
 };
 use vicinal_storage::Bug;
 use vicinal_text::Query;
 use vicinal_types::limits::{HITS_MAX, MESSAGE_BYTES_MAX};
 use vicinal_types::{Error, IdType, Ids, Nearer, Result, RowId, Schema, TenantKey, TextIndex};
 
-use self::checks::check_common;
+use self::checks::{check_across_tenants, check_common, request_bytes};
 use self::examples::name_examples;
 use self::levels::fit_to_level;
 use super::cursor::Cursor;
@@ -73,6 +73,16 @@ pub(super) struct Forest {
     pub(super) tenant: Option<TenantKey>,
     /// The value of `now()` in formulas, if this node leads the search.
     pub(super) now: i64,
+    /// The budget of the whole search. This share has what stays until its end.
+    pub(super) memory: SearchMemory,
+    /// The orders so far, which the trees share. They differ in the direction of their scores.
+    orders: Vec<Arc<Order>>,
+    /// The number of the request's filter together with those of all facets, once a tree has needed it.
+    chosen: Option<usize>,
+    /// Those of the text indexes that stages search.
+    recipes: Vec<Arc<Recipe>>,
+    /// The latest formula. The trees of a batch mostly share one.
+    formula: Option<Formula>,
     id_type: IdType,
     /// Whether the shard key holds strings, if there is one.
     has_text_keys: Option<bool>,
@@ -108,21 +118,20 @@ impl Forest {
         handle: &CollectionHandle,
         collection: &Collection,
         mut search: TreeSearch,
+        memory: SearchMemory,
     ) -> Result<Self> {
         let schema = &collection.spec.schema;
         check_common(schema, &search)?;
-        fit_to_level(&mut search, handle.engine.catalogue().level_in_force())?;
+        memory.take(request_bytes(&search))?;
+        let level = handle.engine.catalogue().level_in_force();
+        let sent = paging::Sent::new(&search, level);
+        fit_to_level(&mut search, level)?;
         let TreeSearch { trees, mut common, highlight, page, explain } =
-            rerank::prepared(schema, search)?;
+            rerank::prepared(schema, search, &memory)?;
         let (resources, keys) = (handle.resources(), handle.fixed_keys(common.filter.as_ref()));
         let tenant = only_key(keys.as_deref()).cloned();
-        if let (Some(key), None, Some(TreeExplain::Why(_))) =
-            (schema.shard_key(), &tenant, &explain)
-        {
-            return Err(Error::invalid(format!(
-                "`why` names an id, and each tenant has its own ids; fix `{}` in the filter",
-                key.name
-            )));
+        if tenant.is_none() {
+            check_across_tenants(schema, explain.as_ref())?;
         }
         let filters = Vec::from_iter([None].into_iter().chain(common.filter.take().map(Some)));
         let mut forest = Self {
@@ -143,19 +152,20 @@ impl Forest {
             tenant,
             id_type: schema.id_type(),
             has_text_keys: schema.shard_key().map(has_text_keys),
+            memory,
+            orders: Vec::new(),
+            chosen: None,
+            recipes: Vec::new(),
+            formula: None,
             filter_bytes: 0,
             example_bytes: 0,
             now: resources.clock.unix_micros().try_into().unwrap_or(i64::MAX),
         };
         let order = forest.add_facets(schema, page)?;
+        forest.memory.take(trees.len() * forest.facets_bytes())?;
         trees.into_iter().try_for_each(|top| forest.add_tree(handle, schema, top, &order))?;
         forest.check_batch()?;
-        forest.paging = forest
-            .common
-            .cursor
-            .as_ref()
-            .map(|bytes| forest.paging(collection, bytes))
-            .transpose()?;
+        forest.paging = sent.map(|sent| forest.paging(collection, &sent)).transpose()?;
         Ok(forest)
     }
 
@@ -313,12 +323,12 @@ impl Forest {
             check_example_bytes(self.example_bytes)?;
             (examples, kind) = (Some(Box::new(checked)), search);
         }
+        let action =
+            self.action(kind, above.schema, Known { scope, loose, first, inputs: &inputs })?;
+        self.memory.take(size_of::<Checked>() + action.memory_bytes())?;
+        self.memory.check_time()?;
         self.stages.push(Checked {
-            action: self.action(
-                kind,
-                above.schema,
-                Known { scope, loose, first, inputs: &inputs },
-            )?,
+            action,
             examples,
             inputs,
             filter,
@@ -334,7 +344,7 @@ impl Forest {
         Ok(self.stages.len() - 1)
     }
 
-    fn action(&self, kind: StageKind, schema: &Schema, known: Known<'_>) -> Result<Action> {
+    fn action(&mut self, kind: StageKind, schema: &Schema, known: Known<'_>) -> Result<Action> {
         Ok(match kind {
             StageKind::Dense(column, vector, effort) => {
                 let (column, kind) = schema.vector_column(&column)?;
@@ -371,10 +381,7 @@ impl Forest {
             }
             StageKind::Fuse(method) => Action::Fuse(method),
             StageKind::Formula(written) => {
-                let below =
-                    self.stages.iter().map(|stage| &*stage.name).enumerate().skip(known.first);
-                let formula = Formula::new(written, schema, self.now, known.inputs[0], below)?;
-                Action::Formula(Box::new(formula))
+                Action::Formula(Box::new(self.formula(written, schema, known)?))
             }
             StageKind::Diverse(column, diversity) => {
                 let rows = self.stages[known.inputs[0]].depth;
@@ -384,14 +391,35 @@ impl Forest {
         })
     }
 
-    /// That of a text index. The texts of a batch mostly share one.
-    fn recipe(&self, schema: &Schema, index: &TextIndex) -> Result<Arc<Recipe>> {
-        if let Some(Checked { action: Action::Text(known, _), .. }) = self.stages.last()
-            && known.id == index.id
+    /// Checks a formula, or shares the latest one and its parameters if that is the same.
+    fn formula(
+        &mut self,
+        written: RowFilter,
+        schema: &Schema,
+        known: Known<'_>,
+    ) -> Result<Formula> {
+        let below = self.stages.iter().map(|stage| &*stage.name).enumerate().skip(known.first);
+        let (names, stages) = Formula::scores(known.inputs[0], below)?;
+        if let Some(latest) = &self.formula
+            && latest.names == names
+            && *latest.written == written
         {
+            return Ok(Formula { stages, ..latest.clone() });
+        }
+        let checked = Arc::new(shaping::check(&written, schema, self.now, &names)?);
+        self.memory.take(checked.memory_bytes())?;
+        let formula = Formula { written: Arc::new(written), names, stages, checked };
+        Ok(self.formula.insert(formula).clone())
+    }
+
+    /// That of a text index, which all its stages share.
+    fn recipe(&mut self, schema: &Schema, index: &TextIndex) -> Result<Arc<Recipe>> {
+        if let Some(known) = self.recipes.iter().find(|known| known.id == index.id) {
             return Ok(Arc::clone(known));
         }
-        Recipe::of_text(schema, index).map(Arc::new)
+        let recipe = Arc::new(Recipe::of_text(schema, index)?);
+        self.recipes.push(Arc::clone(&recipe));
+        Ok(recipe)
     }
 
     /// The number of a filter for the rows that pass a known one and another.
@@ -407,6 +435,7 @@ impl Forest {
                 "the filters of all stages have more than {FILTER_BYTES_MAX} bytes together; send fewer queries at once"
             )));
         }
+        self.memory.take(both.memory_bytes())?;
         self.filters.push(Some(both));
         Ok(self.filters.len() - 1)
     }

@@ -4,10 +4,10 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use vicinal_postings::{SparseVector, Statistics};
-use vicinal_segment::{RowName, vectors};
+use vicinal_segment::{RowName, SearchMemory, vectors};
 use vicinal_types::{Error, Result, ScalarValue, VectorType};
 
 use crate::request::trees::StageSegment;
@@ -269,12 +269,49 @@ impl<'de> Deserialize<'de> for Packed {
     }
 }
 
-pub(super) fn encode(list: &[impl Serialize]) -> Vec<u8> {
-    serde_json::to_vec(list).expect("numbers, texts and lists are always JSON")
+/// Charges the text while it grows, together with its copy in a message.
+pub(super) fn encode(list: &[impl Serialize], memory: &SearchMemory) -> Result<Vec<u8>> {
+    let mut bytes = vec![b'['];
+    for (at, item) in list.iter().enumerate() {
+        let before = bytes.len();
+        bytes.extend((at > 0).then_some(b','));
+        serde_json::to_writer(&mut bytes, item).expect("numbers, texts and lists are always JSON");
+        memory.take(2 * (bytes.len() - before))?;
+    }
+    bytes.push(b']');
+    Ok(bytes)
 }
 
-pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<Vec<T>> {
-    serde_json::from_slice(bytes).map_err(|error| unfit().caused_by(error))
+/// Charges a text and what it becomes, before that is built. Most of its objects are rows.
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8], memory: &SearchMemory) -> Result<Vec<T>> {
+    let object_count = bytes.iter().filter(|byte| **byte == b'{').count();
+    memory.take(2 * bytes.len() + object_count * size_of::<Row>())?;
+    let mut from = serde_json::Deserializer::from_slice(bytes);
+    let read = from.deserialize_seq(InTime { items: Vec::new(), memory });
+    memory.check_time()?;
+    read.and_then(|items| from.end().map(|()| items)).map_err(|error| unfit().caused_by(error))
+}
+
+/// Reads a list, and looks at the deadline after each item.
+struct InTime<'a, T> {
+    items: Vec<T>,
+    memory: &'a SearchMemory,
+}
+
+impl<'de, T: DeserializeOwned> Visitor<'de> for InTime<'_, T> {
+    type Value = Vec<T>;
+
+    fn expecting(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("a list")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut from: A) -> Result<Vec<T>, A::Error> {
+        while let Some(item) = from.next_element()? {
+            self.memory.check_time().map_err(serde::de::Error::custom)?;
+            self.items.push(item);
+        }
+        Ok(self.items)
+    }
 }
 
 /// The error for a task or a reply that is not of this search.

@@ -9,25 +9,30 @@ mod keys;
 mod matches;
 mod multi;
 mod order;
+mod places;
 mod tenants;
 mod vectors;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use vicinal_planner::Recall;
 use vicinal_segment::columns::ids_to_array;
 use vicinal_segment::{
-    AnswerRoom, CompiledFilter, Passing, RowKeys, RowNames, View, name_of, source,
+    AnswerRoom, CompiledFilter, Passing, RowKeys, RowNames, SearchMemory, Size, View, name_of,
+    source,
 };
 use vicinal_tier::Fetcher;
 use vicinal_types::{Bitmap, Cancel, Error, ErrorKind, Ids, Phase, Result, RowBatch, TenantKey};
 
 use super::forest::{Action, Checked, Forest, NO_FILTER};
 use super::format::{self, Place, Reply, Row, Task, Work};
+use super::sizes::{name_bytes, text_bytes};
 use crate::catalogue::LiveCollection;
 use crate::handle::CollectionHandle;
 use crate::journal::Journal;
+use crate::request::page::FacetValue;
 use crate::request::trees::{Highlight, TreeAnswer, TreeExplain, TreeSearch};
 use crate::request::{QueryHits, SearchReport};
 use crate::resources::Resources;
@@ -39,6 +44,9 @@ const ROW_NANOS: u64 = 300;
 
 /// The least cost of a search with groups, which may have to look at every row.
 const GROUPS_NANOS: u64 = 1_500_000;
+
+/// About the memory for looking up one row by its id.
+const LOOKUP_BYTES: usize = 96;
 
 /// A checked search with its view of this node's shards.
 pub(super) struct PartSearch {
@@ -71,10 +79,12 @@ pub(super) struct Attempt<'a> {
 /// What goes into the answer beside the replies.
 struct Gathered {
     report: SearchReport,
-    missing: Vec<String>,
+    missing: BTreeSet<String>,
     /// For each tree, and the room that all of them take.
     fetched: Vec<(RowBatch, Option<Ids>, Vec<Highlight>)>,
     room: Option<AnswerRoom>,
+    /// The memory of the highlights.
+    marked: Option<SearchMemory>,
 }
 
 /// A task with all that it needs.
@@ -97,7 +107,8 @@ impl PartSearch {
     ) -> Result<Self> {
         let (live, resources) = (handle.live_part()?, Arc::clone(handle.resources()));
         resources.quotas.admit_cpu(&live.info)?;
-        let forest = Arc::new(Forest::new(handle, &live.info, search)?);
+        let memory = resources.search_memory(&search.common, cancel.clone());
+        let forest = Arc::new(Forest::new(handle, &live.info, search, memory)?);
         let tenants::Seen { view, filters, tenants } = tenants::seen(handle, &live, &forest)?;
         let shared = vec![Default::default(); view.segments.len()];
         let (rule, journal) = (handle.terms.rule.clone(), handle.terms.journal.clone());
@@ -166,6 +177,8 @@ impl PartSearch {
         if rows().all(|row| row.place.is_some()) {
             return Ok(Arc::clone(&self.view));
         }
+        let memory = self.forest.memory.another();
+        memory.take(rows().map(|row| LOOKUP_BYTES + name_bytes(&row.id)).sum())?;
         let (ids, keys) = (self.forest.ids(rows()), self.forest.keys(rows()));
         if keys.as_ref().is_some_and(|keys| keys.len() != ids.len()) {
             return Err(format::unfit());
@@ -182,7 +195,7 @@ impl PartSearch {
         let filter = &self.filters[if is_unfiltered { NO_FILTER } else { self.forest.filter }];
         let passing = filter
             .as_ref()
-            .map(|filter| filter.passing_places(&view, &places, &self.cancel))
+            .map(|filter| self.passing_places(filter, &view, &places))
             .transpose()?;
         let mut rows = Vec::from_iter(tasks.iter_mut().flat_map(|task| &mut task.rows));
         rows.iter_mut().for_each(|row| row.place = None);
@@ -204,7 +217,13 @@ impl<'a> Attempt<'a> {
         let segments = u32::try_from(part.view.segments.len()).unwrap_or(u32::MAX);
         let report =
             SearchReport { segments, recall: Some(Recall::EXACT), ..SearchReport::default() };
-        let gathered = Gathered { report, missing: Vec::new(), fetched: Vec::new(), room: None };
+        let gathered = Gathered {
+            report,
+            missing: BTreeSet::new(),
+            fetched: Vec::new(),
+            room: None,
+            marked: None,
+        };
         Self { part, fetcher, threads, gathered: Mutex::new(gathered) }
     }
 
@@ -229,7 +248,9 @@ impl<'a> Attempt<'a> {
             return Ok(replies);
         }
         let threads = if tasks.len() < self.threads.count() { self.threads } else { Threads::One };
+        let memory = part.forest.memory.another();
         let replies = self.threads.map(tasks.len(), |at| {
+            memory.check_time()?;
             let task = &tasks[at];
             let stage = part.forest.stages.get(task.stage).ok_or_else(format::unfit)?;
             let began = part.forest.explain.as_ref().map(|_| part.resources.clock.now());
@@ -240,6 +261,7 @@ impl<'a> Attempt<'a> {
             }
             let depth = task.depth.unwrap_or(stage.depth);
             let reply = Job { attempt: self, part, view, task, stage, depth, threads }.run()?;
+            memory.take(reply.memory_bytes())?;
             let took =
                 began.map(|began| part.resources.clock.now().saturating_duration_since(began));
             Ok(Reply {
@@ -253,11 +275,10 @@ impl<'a> Attempt<'a> {
 
     /// Adds the columns, highlights and figures to an answer.
     pub(super) fn complete(self, mut answer: TreeAnswer) -> Result<TreeAnswer> {
-        let Gathered { mut report, mut missing, fetched, room } = self.gathered.into_inner();
+        let Gathered { mut report, mut missing, fetched, mut room, marked: _marked } =
+            self.gathered.into_inner();
         missing
             .extend(self.fetcher.iter().flat_map(|fetcher| lost_lines(&self.part.view, fetcher)));
-        missing.sort_unstable();
-        missing.dedup();
         report.recall.take_if(|_| !missing.is_empty() || !self.part.view.damaged.is_empty());
         report.far =
             self.fetcher.filter(|_| self.part.view.has_far()).map(|fetcher| fetcher.work());
@@ -274,8 +295,14 @@ impl<'a> Attempt<'a> {
                 }),
             }
         }
+        for facet in answer.matches.iter().flatten().flat_map(|matches| &matches.facets) {
+            let room = room.get_or_insert_with(|| self.part.resources.room());
+            if !room.take(facet.values.iter().map(|(value, _)| least_size(value))) {
+                break;
+            }
+        }
         answer.found.memory = room.map(|room| room.check()).transpose()?.unwrap_or_default();
-        (answer.found.report, answer.found.missing) = (report, missing);
+        (answer.found.report, answer.found.missing) = (report, Vec::from_iter(missing));
         self.part.lap(Phase::Merge);
         Ok(answer)
     }
@@ -296,6 +323,11 @@ impl<'a> Attempt<'a> {
         all.recall = all.recall.zip(report.recall).map(|(all, own)| all.weaker(own));
         lines.extend(missing);
     }
+}
+
+/// The least that a value of a facet takes in a message, with the keys and lengths of its fields.
+fn least_size(value: &FacetValue) -> Size {
+    Size::of_bytes(6 + if let FacetValue::Value(value) = value { text_bytes(value) } else { 0 })
 }
 
 impl Job<'_> {
@@ -381,7 +413,7 @@ impl Job<'_> {
             && Arc::ptr_eq(self.view, &self.part.view);
         let filter = self.part.filters[self.stage.filter].as_ref().filter(|_| !is_known);
         let passing = filter
-            .map(|filter| filter.passing_places(self.view, &places, &self.part.cancel))
+            .map(|filter| self.part.passing_places(filter, self.view, &places))
             .transpose()?;
         let passes = |at: u32| passing.as_ref().is_none_or(|rows| rows.contains(at));
         Ok((0..).zip(rows).filter(|(at, _)| passes(*at)).map(|(_, row)| row).collect())
@@ -416,7 +448,7 @@ impl Job<'_> {
                     segment.id(),
                     segment.shard()
                 );
-                self.attempt.gathered.lock().missing.push(line);
+                self.attempt.gathered.lock().missing.insert(line);
                 Ok(None)
             }
             outcome => outcome.map(Some),

@@ -13,7 +13,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use vicinal_postings::Statistics;
-use vicinal_segment::RowName;
+use vicinal_segment::{RowName, SearchMemory};
 use vicinal_storage::Bug;
 use vicinal_types::Result;
 use vicinal_types::limits::ROUND_VECTOR_BYTES_MAX;
@@ -21,6 +21,7 @@ use vicinal_types::limits::ROUND_VECTOR_BYTES_MAX;
 use super::forest::{Action, Checked, Forest, Role};
 use super::format::{self, Queries, Reply, Row, Tally, Task, Terms, Work};
 use super::fusion::fuse;
+use super::sizes::{plans_bytes, rows_bytes, tallies_bytes};
 use crate::request::HitGroup;
 use crate::request::trees::{FuseMethod, StageSegment, TreeExplain};
 
@@ -28,11 +29,18 @@ use crate::request::trees::{FuseMethod, StageSegment, TreeExplain};
 /// such hits are left out.
 const BEGINNINGS_MAX: usize = 3;
 
+/// A list of rows keeps room for so many more, since giving it back would take a copy.
+const SPARE_ROWS: usize = 4;
+
 /// The state of a search between its rounds.
 pub struct Rounds {
     forest: Arc<Forest>,
     /// One for each stage.
     states: Vec<State>,
+    /// The memory of each state.
+    held: Vec<SearchMemory>,
+    /// That of the tasks of the round that is under way, and after the last one that of the answer.
+    memory: SearchMemory,
     /// For each tree, the factor of the depths that grow.
     factors: Vec<usize>,
     /// The tasks of the round that is under way.
@@ -67,10 +75,25 @@ struct State {
 }
 
 impl Rounds {
-    pub(super) fn new(forest: Arc<Forest>) -> Self {
+    pub(super) fn new(forest: Arc<Forest>) -> Result<Self> {
+        let empty = |_| {
+            let memory = forest.memory.another();
+            memory.take(size_of::<State>()).map(|()| memory)
+        };
+        let held = (0..forest.stages.len()).map(empty).collect::<Result<_>>()?;
+        let memory = forest.memory.another();
         let states = forest.stages.iter().map(|stage| State::new(&forest, stage)).collect();
         let factors = vec![1; forest.trees.len()];
-        Self { forest, states, factors, asked: Vec::new(), beginnings: 1, is_ending: false }
+        Ok(Self {
+            forest,
+            states,
+            held,
+            memory,
+            factors,
+            asked: Vec::new(),
+            beginnings: 1,
+            is_ending: false,
+        })
     }
 
     /// The next round, for all parts. None if the search can be [finished](Self::finish).
@@ -80,7 +103,7 @@ impl Rounds {
     pub fn ask(&mut self) -> Result<Option<Vec<u8>>> {
         let Some(mut tasks) = self.next_tasks()? else { return Ok(None) };
         tasks.iter_mut().for_each(|task| task.words = self.forest.words_hash(task));
-        Ok(Some(format::encode(&tasks)))
+        format::encode(&tasks, &self.memory).map(Some)
     }
 
     /// Takes the replies of all parts to that round.
@@ -88,16 +111,36 @@ impl Rounds {
     /// # Errors
     /// `Unavailable` if one does not fit. `NotFound` for a missing example.
     pub fn hear(&mut self, replies: &[&[u8]]) -> Result<()> {
-        self.take(replies.iter().map(|bytes| format::decode(bytes)).collect::<Result<_>>()?)
+        self.memory.set(0)?;
+        let parts = replies.iter().map(|bytes| format::decode(bytes, &self.memory));
+        let parts = parts.collect::<Result<_>>()?;
+        self.take(parts)
+    }
+
+    /// An empty share of the search's budget, for what its carrier keeps.
+    pub fn memory(&self) -> SearchMemory {
+        self.memory.another()
+    }
+
+    /// Charges what a stage holds now, and looks at the deadline.
+    fn recount(&mut self, at: usize) -> Result<()> {
+        let state = &mut self.states[at];
+        state.rows.shrink_to(state.rows.len() + SPARE_ROWS);
+        self.held[at].set(state.memory_bytes())?;
+        self.memory.check_time()
     }
 
     /// Does what needs no part, and notes what the stages wait for.
     fn note_works(&mut self) -> Result<()> {
         for (at, stage) in Arc::clone(&self.forest).stages.iter().enumerate() {
+            if !stage.inputs.is_empty() {
+                self.memory.check_time()?;
+            }
             if self.states[at].due == Some(Work::Look)
                 && stage.examples.as_ref().is_some_and(|examples| examples.rows().is_empty())
             {
                 self.take_examples(at, Vec::new())?;
+                self.recount(at)?;
             }
             let has_inputs = stage.inputs.iter().all(|input| self.states[*input].due.is_none());
             if matches!(self.states[at].due, Some(Work::Score | Work::Vectors | Work::Order)) {
@@ -116,6 +159,7 @@ impl Rounds {
                     | Action::Order(_)
                     | Action::Diverse(_) => {}
                 }
+                self.recount(at)?;
             }
             self.asked.extend(self.states[at].due.map(|work| (at, work)));
         }
@@ -140,7 +184,10 @@ impl Rounds {
                 );
             }
         }
-        let tasks = self.asked.iter().map(|&(stage, work)| self.task(stage, work));
+        let tasks = self.asked.iter().map(|&(stage, work)| {
+            let task = self.task(stage, work)?;
+            self.memory.take(task.memory_bytes()).map(|()| task)
+        });
         (!self.asked.is_empty()).then(|| tasks.collect()).transpose()
     }
 
@@ -159,6 +206,8 @@ impl Rounds {
 
     /// Takes one list of replies from each part.
     pub(super) fn take(&mut self, parts: Vec<Vec<Reply>>) -> Result<()> {
+        // The tasks are done, and what stays of the replies is charged to their stages.
+        self.memory.set(0)?;
         let mut parts = Vec::from_iter(parts.into_iter().map(Vec::into_iter));
         let may_begin_again = self.beginnings < BEGINNINGS_MAX;
         for (at, work) in std::mem::take(&mut self.asked) {
@@ -199,6 +248,7 @@ impl Rounds {
             if matches!(work, Work::Find | Work::Refill) && parts.len() > 1 {
                 self.settle_groups(at)?;
             }
+            self.recount(at)?;
         }
         Ok(())
     }
@@ -353,6 +403,33 @@ impl Rounds {
 }
 
 impl State {
+    /// It names all fields, so a new one does not compile until it is counted.
+    fn memory_bytes(&self) -> usize {
+        let Self {
+            statistics,
+            rows,
+            gone,
+            segments,
+            judged,
+            queries,
+            tallies,
+            due: _,
+            nanos: _,
+            weighed: _,
+            has_cut_tie: _,
+            tallied: _,
+        } = self;
+        let examples = queries.iter().flat_map(|all| all.positive.iter().chain(&all.negative));
+        size_of::<Self>()
+            + size_of_val(&statistics.word_rows[..])
+            + rows_bytes(rows)
+            + gone.len() * size_of::<RowName>()
+            + plans_bytes(segments)
+            + (judged.memory_bytes() - size_of::<Reply>())
+            + examples.map(|vector| vector.0.len()).sum::<usize>()
+            + tallies_bytes(tallies)
+    }
+
     fn new(forest: &Forest, stage: &Checked) -> Self {
         let statistics = forest.cursor().map(|cursor| cursor.statistics.clone());
         let due = if stage.examples.is_some() {

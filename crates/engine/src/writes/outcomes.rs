@@ -56,6 +56,7 @@ impl Outcomes {
     fn merge(&self, outcomes: impl Iterator<Item = Result<WriteOutcome>>) -> Result<WriteOutcome> {
         let (mut all, mut counted) = (WriteOutcome::default(), Vec::new());
         let (mut applied, mut failed, mut first) = (Vec::new(), Vec::new(), None);
+        let mut is_in_doubt = false;
         for (part, outcome) in self.parts.iter().zip(outcomes) {
             match outcome {
                 // All parts are made again.
@@ -65,13 +66,16 @@ impl Outcomes {
                     applied.push(part.group);
                 }
                 Err(error) => {
+                    is_in_doubt |= error.may_be_applied();
                     first.get_or_insert(error);
                     failed.push(part.group);
                 }
             }
         }
         all.left_out.sort_unstable();
-        first.map_or(Ok(all), |first| Err(failure(&first, &failed, &applied)))
+        let Some(first) = first else { return Ok(all) };
+        let error = failure(&first, &failed, &applied);
+        Err(if is_in_doubt || !applied.is_empty() { error.in_doubt() } else { error })
     }
 
     /// Adds the outcome of a part. One from before a split comes from each half, and counts once.
@@ -101,6 +105,7 @@ impl Outcomes {
                 Error::invalid(
                     "the request id was used for another write before; use a new id for each",
                 )
+                .in_doubt()
             })?);
         }
         Ok(())
@@ -126,8 +131,7 @@ fn failure(first: &Error, failed: &[GroupId], applied: &[GroupId]) -> Error {
         listed(failed),
         failed[0]
     );
-    let error = Error::new(first.kind(), reason);
-    first.retry_hint().into_iter().fold(error, Error::retry_after)
+    first.reworded(reason)
 }
 
 fn listed(groups: &[GroupId]) -> String {

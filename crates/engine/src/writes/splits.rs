@@ -28,9 +28,12 @@ impl CollectionHandle {
                 let (handle, write, cut) = *kept;
                 handle.write_after_split((write, cut), &outcome, done);
             }
-            (Ok(outcome), None) if outcome.is_outdated => done(Err(Error::unavailable(
-                "a shard began to split during the write, and other shards may have their parts; retry with the same request id",
-            ))),
+            (Ok(outcome), None) if outcome.is_outdated => {
+                let error = Error::unavailable(
+                    "a shard began to split during the write, and other shards may have their parts; retry with the same request id",
+                );
+                done(Err(error.in_doubt()));
+            }
             (outcome, _) => done(outcome),
         };
         self.engine.propose(proposal, Box::new(done));
@@ -46,6 +49,9 @@ impl CollectionHandle {
         let place = cut.live.places().iter().find(is_it).expect("a refusal names its shard");
         let (group, splits, bytes) = (place.group, place.splits, cut.bytes);
         let (cluster, collection) = (Arc::clone(self.engine.cluster()), self.id);
+        // Other shards may have their parts, whatever becomes of the second attempt.
+        let done: Done<WriteOutcome> =
+            Box::new(move |outcome: Result<WriteOutcome>| done(outcome.map_err(Error::in_doubt)));
         let then = move |ended: Result<()>| {
             // It keeps its columns, since some parts may be applied and a column dropped since.
             let live = ended.and_then(|()| self.live()).map(|live| live.declared_as(&cut.live));

@@ -8,6 +8,7 @@ mod layout;
 mod moves;
 mod recovery;
 mod renewal;
+mod retries;
 pub(crate) mod rig;
 mod seeds;
 mod snapshots;

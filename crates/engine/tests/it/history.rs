@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{
     Changes, ChangesPage, CollectionHandle, Engine, EngineOptions, EngineThread, FeedCursor,
-    FeedStart, Slip, Undo, Write,
+    FeedStart, FeedVersions, Slip, Undo, Write,
 };
 use vicinal_storage::{Disk, ManifestStore, SimDisk};
 use vicinal_types::{Cancel, Clock, Metric, Result, TestClock};
@@ -236,7 +236,13 @@ fn a_new_replica_gets_the_past_and_an_erasure_needs_every_node() {
 }
 
 fn page_after(engine: &Engine, start: FeedStart) -> Result<ChangesPage> {
-    let asked = Changes { start, filter: None, columns: Vec::new(), bytes_max: 1 << 20 };
+    let asked = Changes {
+        start,
+        versions: FeedVersions::All,
+        filter: None,
+        columns: Vec::new(),
+        bytes_max: 1 << 20,
+    };
     crate::blocking::wait_for(|done| points(engine).changes(asked, Cancel::never(), done))
 }
 

@@ -3,6 +3,7 @@
 use super::Auth;
 use super::credentials::{Credentials, TOKEN_COOKIE};
 use http::HeaderValue;
+use std::sync::Arc;
 use vicinal_access::{Caller, Refusal, Secret, cookie_of};
 use vicinal_types::{Error, Result};
 
@@ -21,7 +22,7 @@ impl Auth {
     ///
     /// # Errors
     /// `Unauthenticated` for the old secret of a rotated key, `Invalid` for a very long token.
-    pub fn cookie(&self, caller: &Caller, header: &HeaderValue) -> Result<Option<Secret>> {
+    pub async fn cookie(&self, caller: &Caller, header: &HeaderValue) -> Result<Option<Secret>> {
         match (Credentials::parse(header), caller) {
             (Some(Credentials::Key(text)), Caller::Key(key)) if !key.is_current(text) => {
                 Err(Refusal::Key("was rotated; use the new one").into())
@@ -36,10 +37,25 @@ impl Auth {
             (Some(Credentials::Token(text)), Caller::Token(_)) => {
                 Ok(Some(format!("{TOKEN_COOKIE}{text}").into()))
             }
+            (Some(Credentials::Cookie(_) | Credentials::Token(_)) | None, _)
+            | (_, Caller::Anybody) => Ok(None),
             (Some(Credentials::Key(_) | Credentials::Password { .. }), _) => {
-                Ok(cookie_of(caller, self.clock.unix_micros()))
+                let sessions = Arc::clone(&self.sessions);
+                let now_us = self.clock.unix_micros();
+                let key = tokio::task::spawn_blocking(move || sessions.signing_key(now_us)).await;
+                let key = key.map_err(|error| {
+                    Error::internal("a cookie was not signed").caused_by(error)
+                })??;
+                Ok(cookie_of(caller, &key, now_us))
             }
-            (Some(Credentials::Cookie(_) | Credentials::Token(_)) | None, _) => Ok(None),
         }
+    }
+
+    /// Ends the cookies of all users and keys, and waits until that is durable.
+    ///
+    /// # Errors
+    /// `Invalid` for the feature level, and those of a write.
+    pub fn end_sessions(&self) -> Result<()> {
+        self.sessions.end_all(self.clock.unix_micros())
     }
 }

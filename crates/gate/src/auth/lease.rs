@@ -89,6 +89,7 @@ impl Lease {
         auth.store.engine().check_serving()?;
         let registry = auth.registry()?;
         let gone = || Error::unauthenticated("the credentials are no longer valid; ask an admin");
+        let is_by_cookie = holder.header.as_ref().and_then(Auth::own_cookie).is_some();
         let caller = match holder.caller {
             // The node that took the request checks its credentials.
             _ if self.record.forwarded.is_some() => {
@@ -96,10 +97,14 @@ impl Lease {
             }
             Caller::Token(_) if self.tokens == Tokens::MayExpire => holder.caller,
             // Hashing the password again would be slow, and could be throttled.
-            Caller::Anybody | Caller::User(_) => {
+            Caller::Anybody | Caller::User(_) if !is_by_cookie => {
                 registry.current(&holder.caller).ok_or_else(gone)?
             }
-            Caller::Key(_) | Caller::Token(_) | Caller::Certificate(_) => {
+            Caller::Anybody
+            | Caller::User(_)
+            | Caller::Key(_)
+            | Caller::Token(_)
+            | Caller::Certificate(_) => {
                 let headers: HeaderMap =
                     holder.header.into_iter().map(|header| (AUTHORIZATION, header)).collect();
                 auth.caller(&registry, &holder.remote, &headers).await?

@@ -17,6 +17,15 @@ pub(super) struct Likeness {
     hasher: RandomState,
 }
 
+/// What is known of a request that is not decoded.
+#[derive(Clone, Copy)]
+pub(super) struct Glimpse {
+    /// The same for all requests that are alike.
+    pub(super) hash: u64,
+    /// The time that it has, if it names one.
+    pub(super) time: Option<Duration>,
+}
+
 /// The numbers of a request's fields.
 #[derive(Clone, Copy)]
 struct Numbers {
@@ -42,18 +51,22 @@ impl Likeness {
         self.numbers[rpc.number()].is_some()
     }
 
-    /// None if the request is malformed.
+    /// None if the request is malformed. Of a write, the start of its message will do.
     pub(super) fn of(
         &self,
         rpc: Rpc,
         remote: &Remote,
         headers: &HeaderMap,
         mut message: &[u8],
-    ) -> Option<u64> {
+    ) -> Option<Glimpse> {
         let numbers = self.numbers[rpc.number()]?;
         let (mut database, mut collection, mut timeout_ms) = (&[][..], &[][..], 0);
         while !message.is_empty() {
-            match Value::next(&mut message)? {
+            let field = Value::next(&mut message);
+            if field.is_none() && rpc.writes_rows() {
+                break;
+            }
+            match field? {
                 (number, Value::Bytes(name)) if number == numbers.database => database = name,
                 (number, Value::Bytes(name)) if number == numbers.collection => collection = name,
                 (number, Value::Bytes(options)) if number == numbers.options => {
@@ -64,9 +77,12 @@ impl Likeness {
         }
         let option = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms));
         let time = [grpc_timeout(headers).ok()?, option].into_iter().flatten().min();
-        let time = time.map(|time| time.as_micros().checked_ilog2());
+        let magnitude = time.map(|time| time.as_micros().checked_ilog2());
         let caller = (headers.get(AUTHORIZATION), remote.certificate.as_ref().map(|of| &of.names));
-        Some(self.hasher.hash_one((rpc, caller, database, collection, time)))
+        Some(Glimpse {
+            hash: self.hasher.hash_one((rpc, caller, database, collection, magnitude)),
+            time,
+        })
     }
 }
 

@@ -24,6 +24,7 @@ fn remote() -> Remote {
         last_password: vicinal_access::PasswordMemo::default(),
         node: None,
         has_caller: false.into(),
+        hold: Default::default(),
     }
 }
 
@@ -124,4 +125,27 @@ fn searches_and_writes_can_flood_and_the_calls_of_operators_cannot() {
         assert!(knows(name), "{name}");
     }
     assert!(!knows("Admin.Stats") && !likeness.knows(Rpc::READYZ));
+}
+
+#[test]
+fn a_write_is_refused_before_its_rows_arrive_and_holds_its_connection_back() {
+    let (floods, clock) = calm();
+    let rpc = Rpc::named("Rows.Upsert").expect("ours");
+    let sender = remote();
+    let mut headers = HeaderMap::new();
+    headers.insert("grpc-timeout", http::HeaderValue::from_static("200m"));
+    let enter = |collection: &str| {
+        let column = v1::ColumnValues { name: "x".repeat(1_000), ..Default::default() };
+        let rows = Some(v1::RowBatch { columns: vec![column], ..Default::default() });
+        let message =
+            v1::UpsertRequest { collection: collection.into(), rows, ..Default::default() };
+        let frame = [&[0, 0, 0, 4, 0], &message.encode_to_vec()[..100]].concat();
+        floods.enter(rpc, &sender, &headers, || arrived(rpc, Some(&frame))).ok()
+    };
+    (0..2).for_each(|_| enter("docs").expect("no limit yet").refused(refusal));
+    clock.advance(PAUSE);
+    let _members = [(); LIMIT_MIN].map(|()| enter("docs").expect("within the limit"));
+    assert!(enter("other").is_some() && sender.hold.take().is_none());
+    assert!(enter("docs").is_none());
+    assert_eq!(sender.hold.take(), Some(Duration::from_millis(200) / HOLD_ONE_IN));
 }

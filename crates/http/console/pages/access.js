@@ -106,10 +106,10 @@ function userRow(user, context) {
 }
 
 /** @param {Wire.Role} role @param {Context} context */
-function roleRow({ name, grants, isBuiltIn }, context) {
+function roleRow({ name, grants, isBuiltIn, historyScopes }, context) {
   const lines = grants.map((grant) => {
     const told = `${RIGHTS[levelOf(grant)]} on ${scopeName(grant.scope)}`;
-    return html`<p class="line"><span>${told}${grant.rows && html`, where <code>${grant.rows}</code>`}</span>
+    return html`<p class="line"><span>${told}${grant.rows ? html`, where <code>${grant.rows}</code>` : historyScopes.includes(grant.scope) && ", with history"}</span>
       ${!isBuiltIn && button("Revoke", `${told} of ${name}`, () => forms.revoke(context, name, grant))}</p>`;
   });
   return [html`<b>${name}</b>`, lines, isBuiltIn ? html`<small>built in</small>` : button("Drop", name, () => forms.drop(context, "Role", name))];

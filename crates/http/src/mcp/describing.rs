@@ -1,6 +1,6 @@
 //! A collection as an agent needs to know it. Common values come from rows that the caller may read.
 
-use super::inside::Inside;
+use super::inside::{Inside, ToolError};
 use crate::reply::to_json;
 use crate::short::Target;
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ const VALUES_MAX: usize = 5;
 /// A longer text is prose, and no value to filter by.
 const VALUE_BYTES_MAX: usize = 80;
 
-pub(super) async fn describe(inside: &Inside, target: &Target) -> Result<Value, String> {
+pub(super) async fn describe(inside: &Inside, target: &Target) -> Result<Value, ToolError> {
     let parsed = |text: bytes::Bytes| vicinal_types::parse_json(&text).map_err(|of| of.to_string());
     let described = parsed(inside.ask("describe", target, Vec::new()).await?)?;
     let (spec, types) = (&described["spec"], &described["types"]);

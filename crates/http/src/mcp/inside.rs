@@ -1,21 +1,33 @@
 //! The requests that a tool makes. They pass the gate with the credentials of its caller.
 
+use crate::failure::Failure;
 use crate::passage::{Errand, Passage};
 use crate::reply::Body;
 use crate::short::{Route, Target};
 use bytes::Bytes;
 use http::{HeaderMap, Request};
 use http_body_util::{BodyExt as _, Full};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::sync::Arc;
+use tonic::Status;
 use vicinal_gate::Rpc;
 use vicinal_transport::Remote;
+use vicinal_transport::status::status;
+use vicinal_types::Error;
 
 /// The headers that a tool's requests take over.
 const PASSED: [&str; 4] = ["authorization", "grpc-timeout", "traceparent", "tracestate"];
 
-/// The text of an answer, or the sentence of a failure.
-pub(super) type Outcome = Result<Bytes, String>;
+/// The text of an answer, or the failure.
+pub(super) type Outcome = Result<Bytes, ToolError>;
+
+/// Why a tool has failed.
+pub(super) struct ToolError {
+    /// The sentence for the model.
+    pub(super) message: String,
+    /// The code and the facts for the program around it, under the names that HTTP has for them.
+    pub(super) fields: Value,
+}
 
 pub(super) struct Inside {
     passage: Arc<Passage>,
@@ -43,26 +55,51 @@ impl Inside {
     }
 
     async fn pass(&self, errand: vicinal_types::Result<Errand>, body: Vec<u8>) -> Outcome {
-        let errand = errand.map_err(|error| error.message().to_owned())?;
+        let errand = errand?;
         let mut request = Request::new(Body::new(Full::new(Bytes::from(body))));
         request.headers_mut().clone_from(&self.headers);
         let response = self.passage.pass(errand, request, Arc::clone(&self.remote)).await;
         if !response.status().is_success() {
-            return Err(message_of(response.into_body()).await);
+            return Err(ToolError::read(response.into_body()).await);
         }
         text_of(response.into_body()).await
     }
 }
 
-async fn text_of(body: Body) -> Outcome {
-    Ok(body.collect().await.map_err(|status| status.message().to_owned())?.to_bytes())
+impl ToolError {
+    /// Reads the body of a failure.
+    pub(super) async fn read(body: Body) -> Self {
+        match text_of(body).await {
+            Ok(text) => Self::from_json(serde_json::from_slice(&text).expect("this door wrote it")),
+            Err(error) => error,
+        }
+    }
+
+    fn from_status(status: &Status) -> Self {
+        Self::from_json(json!(Failure::of(status)))
+    }
+
+    fn from_json(mut fields: Value) -> Self {
+        let message = fields["message"].as_str().unwrap_or_default().to_owned();
+        let entries = fields.as_object_mut().expect("a failure is an object");
+        entries.retain(|key, _| key != "message" && key != "details");
+        Self { message, fields }
+    }
 }
 
-/// The sentence of a failure's body.
-pub(super) async fn message_of(body: Body) -> String {
-    let message = |text: Bytes| {
-        let failure: Value = serde_json::from_slice(&text).expect("this door wrote it");
-        failure["message"].as_str().unwrap_or_default().to_owned()
-    };
-    text_of(body).await.map_or_else(|reason| reason, message)
+impl From<Error> for ToolError {
+    fn from(error: Error) -> Self {
+        Self { message: error.message().to_owned(), ..Self::from_status(&status(&error)) }
+    }
+}
+
+/// The tool's own checks refuse its arguments with a sentence.
+impl From<String> for ToolError {
+    fn from(message: String) -> Self {
+        Error::invalid(message).into()
+    }
+}
+
+async fn text_of(body: Body) -> Outcome {
+    Ok(body.collect().await.map_err(|status| ToolError::from_status(&status))?.to_bytes())
 }

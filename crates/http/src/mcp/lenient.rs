@@ -1,6 +1,6 @@
 //! Reads what models often send: values within texts, empty arguments, and rows without ids.
 
-use super::inside::Inside;
+use super::inside::{Inside, ToolError};
 use crate::json::{Entries, KEYS_MAX, Raw, entries, is_null, items, raw, read};
 use crate::rows::{Types, integer};
 use crate::short::Target;
@@ -49,7 +49,7 @@ pub(super) async fn complete(
     rows: &mut Raw,
     inside: &Inside,
     target: &Target,
-) -> Result<Completed, String> {
+) -> Result<Completed, ToolError> {
     let mut done = Completed::default();
     let all = items(rows, limits::WRITE_ROWS_MAX).map_err(|reason| format!("rows: {reason}"))?;
     let needs_types = |row: Entries<'_>| {

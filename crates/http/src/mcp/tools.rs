@@ -2,7 +2,7 @@
 
 use super::describing::describe;
 use super::fitting::{Fit, fitted, shortened};
-use super::inside::Inside;
+use super::inside::{Inside, ToolError};
 use super::lenient::{Completed, as_type, complete, is_empty};
 use crate::json::{KEYS_MAX, entries, is_null, items, raw, read, unknown};
 use crate::openapi::{body_schema, inline_schemas};
@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use vicinal_types::Error;
 
 /// The rows of an answer that asks for no number.
 const ROWS: u32 = 10;
@@ -223,12 +224,12 @@ impl Tool {
         })
     }
 
-    /// The text of the answer, or the sentence of the failure.
+    /// The text of the answer, or the failure.
     pub(super) async fn call(
         &self,
         given: Option<&RawValue>,
         inside: &Inside,
-    ) -> Result<String, String> {
+    ) -> Result<String, ToolError> {
         let (target, mut arguments) = self.arguments(given)?;
         let Completed { new_ids, documents } = match arguments.get_mut("rows") {
             Some(rows) => complete(rows, inside, &target).await?,
@@ -237,10 +238,16 @@ impl Tool {
         let text = match self.work {
             Work::List => inside.ask("list", &target, Vec::new()).await?,
             Work::Doctor => inside.call("Admin.Findings").await?,
-            Work::Describe => return fitted(Fit::whole(describe(inside, &target).await?)),
+            Work::Describe => return Ok(fitted(Fit::whole(describe(inside, &target).await?))?),
             Work::Read | Work::Write => inside.ask(self.name, &target, to_json(&arguments)).await?,
         };
-        let mut fit = shortened(&text)?;
+        // A write is done by now, even if its answer cannot be shown.
+        let is_written = matches!(self.work, Work::Write);
+        let unfit = move |message: String| {
+            let error = Error::invalid(message);
+            ToolError::from(if is_written { error.in_doubt() } else { error })
+        };
+        let mut fit = shortened(&text).map_err(unfit)?;
         if !new_ids.is_empty() {
             fit.add("new_ids", new_ids.into());
         }
@@ -258,7 +265,7 @@ impl Tool {
             fit = shortened(&inside.ask(self.name, &target, to_json(&arguments)).await?)?;
             fit.note(format!("only {limit} rows fit into an answer; `next` goes on after them"));
         }
-        fitted(fit)
+        fitted(fit).map_err(unfit)
     }
 
     /// The type that `tools/list` names for an argument, unless it has several.

@@ -1,17 +1,19 @@
 //! A request to a short path: what its address names, and how it reaches a handler.
 
 use super::Route;
-use super::options::{Filtered, Writing};
+use super::options::{Filtered, Reading, Writing};
+use crate::costs::{SMALL_ANSWER_BYTES, charge_declaration, charge_parameters, charged_json};
 use crate::handlers::Handlers;
 use crate::json::{Keys, shown, unknown};
-use crate::reply::{Reply, aside};
+use crate::reply::{Reply, aside, to_json};
 use crate::rows::{Given, Tenant, may_be_spelled, respell};
 use percent_encoding::percent_decode_str;
 use serde_json::value::RawValue;
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_api::v1;
-use vicinal_gate::Call;
-use vicinal_service::{Boxed, Declared, Name};
+use vicinal_gate::{Call, LONG_BYTES};
+use vicinal_service::{Boxed, Declared, Name, SearchMemory};
 use vicinal_types::{Error, Result, Schema};
 
 /// What the path and the query say.
@@ -64,7 +66,42 @@ impl Asked {
     pub(super) fn keys<'a>(&self, text: &'a [u8]) -> Result<Keys<'a>> {
         let keys = Keys::of(text)?;
         keys.timeout().into_iter().for_each(|timeout| self.call.decode_within(timeout));
+        if text.len() > LONG_BYTES
+            && let Some(parameters) = keys.peek("parameters")
+        {
+            charge_parameters(parameters, &self.memory())?;
+        }
+        if text.len() > LONG_BYTES && self.call.record().rpc.name().starts_with("Collections.") {
+            charge_declaration(text, &self.memory())?;
+        }
         Ok(keys)
+    }
+
+    /// A budget for what is built from the body, or for the answer.
+    pub(super) fn memory(&self) -> SearchMemory {
+        self.handlers.service.door_memory()
+    }
+
+    /// Has the gate watch the deadline while a large answer is written. A partial one has used up its time.
+    pub(super) async fn prepare_for(&self, encoded_bytes: usize, reading: &Reading) {
+        if encoded_bytes > LONG_BYTES && !reading.partial_ok {
+            self.call.step_aside().await;
+            if reading.timeout_ms > 0 {
+                self.call.decode_within(Duration::from_millis(reading.timeout_ms.into()));
+            }
+        }
+    }
+
+    /// The JSON of an answer whose message has so many bytes. Each of its rows repeats the names of the columns.
+    pub(super) fn json(
+        &self,
+        answer: &impl serde::Serialize,
+        encoded_bytes: usize,
+    ) -> Result<Vec<u8>> {
+        if encoded_bytes <= SMALL_ANSWER_BYTES {
+            return Ok(to_json(answer));
+        }
+        aside(encoded_bytes, || charged_json(answer, &self.memory()))
     }
 
     /// The database and the collection, for a message.

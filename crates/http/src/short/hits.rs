@@ -1,17 +1,18 @@
 //! The answers of searches, with an object for each hit.
 
-use super::options::{Extent, next_of};
+use super::Asked;
+use super::options::{Extent, Reading, next_of};
 use crate::messages::{Plain, plain_schemas};
-use crate::reply::{Reply, aside, to_json};
+use crate::reply::{Reply, aside};
 use crate::rows::{
     AnyRow, AnyValue, Encoding, IdOut, Row, Table, Typed, Types, add_keys, single_type, types_of,
 };
 use prost::Message as _;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use std::collections::BTreeMap;
 use vicinal_api::v1;
-use vicinal_types::{ScalarType, Schema};
+use vicinal_types::{Result, ScalarType, Schema};
 
 plain_schemas! { Report = "SearchReport"; }
 
@@ -36,9 +37,24 @@ pub(super) struct Found<'a> {
 #[derive(Serialize, JsonSchema)]
 pub(super) struct FoundBatch<'a> {
     /// One for each search, in their order.
-    results: Vec<Hits<'a>>,
+    #[schemars(with = "Vec<Hits<'static>>")]
+    results: Results<'a>,
     #[serde(flatten)]
     summary: Summary,
+}
+
+/// The hits of a batch. Those of each search get their form only while they are written.
+struct Results<'a> {
+    showing: Showing<'a>,
+    tables: &'a [Table<'a>],
+    all: &'a [v1::Hits],
+}
+
+impl Serialize for Results<'_> {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let all = self.tables.iter().zip(self.all);
+        to.collect_seq(all.map(|(table, hits)| self.showing.hits(table, hits)))
+    }
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -223,10 +239,17 @@ impl<'a> Showing<'a> {
     }
 }
 
-pub(super) fn found(showing: Showing<'_>, mut answer: v1::SearchResponse) -> Reply {
+pub(super) async fn found(
+    asked: &Asked,
+    reading: &Reading,
+    showing: Showing<'_>,
+    mut answer: v1::SearchResponse,
+) -> Result<Reply> {
     let mut hits = answer.hits.take().unwrap_or_default();
     add_keys(&mut hits.columns, hits.keys.take());
-    aside(hits.encoded_len(), || {
+    let bytes = hits.encoded_len();
+    asked.prepare_for(bytes, reading).await;
+    aside(bytes, || {
         let tables = [showing.table(&hits)];
         let extent = Extent::new(answer.missing_rows.clone(), &answer.read_at);
         let summary = showing.summary(
@@ -236,13 +259,23 @@ pub(super) fn found(showing: Showing<'_>, mut answer: v1::SearchResponse) -> Rep
         );
         let found =
             Found { hits: showing.hits(&tables[0], &hits), summary, next: next_of(&answer.next) };
-        Reply::Json { text: to_json(&found).into(), has_vectors: tables[0].has_vectors() }
+        Ok(Reply::Json {
+            text: asked.json(&found, bytes)?.into(),
+            has_vectors: tables[0].has_vectors(),
+        })
     })
 }
 
-pub(super) fn found_batch(showing: Showing<'_>, mut answer: v1::SearchBatchResponse) -> Reply {
+pub(super) async fn found_batch(
+    asked: &Asked,
+    reading: &Reading,
+    showing: Showing<'_>,
+    mut answer: v1::SearchBatchResponse,
+) -> Result<Reply> {
     answer.results.iter_mut().for_each(|hits| add_keys(&mut hits.columns, hits.keys.take()));
-    aside(answer.encoded_len(), || {
+    let bytes = answer.encoded_len();
+    asked.prepare_for(bytes, reading).await;
+    aside(bytes, || {
         let tables: Vec<_> = answer.results.iter().map(|hits| showing.table(hits)).collect();
         let extent = Extent::new(answer.missing_rows.clone(), &answer.read_at);
         let summary = showing.summary(
@@ -250,9 +283,8 @@ pub(super) fn found_batch(showing: Showing<'_>, mut answer: v1::SearchBatchRespo
             (answer.nearer(), answer.report.as_ref()),
             extent,
         );
-        let results = tables.iter().zip(&answer.results);
-        let results = results.map(|(table, of)| showing.hits(table, of)).collect();
-        let text = to_json(&FoundBatch { results, summary }).into();
-        Reply::Json { text, has_vectors: tables.iter().any(Table::has_vectors) }
+        let results = Results { showing, tables: &tables, all: &answer.results };
+        let text = asked.json(&FoundBatch { results, summary }, bytes)?.into();
+        Ok(Reply::Json { text, has_vectors: tables.iter().any(Table::has_vectors) })
     })
 }

@@ -29,9 +29,9 @@ pub(super) struct Reading {
     /// How a replica is chosen.
     balance: Option<AnyCase<Balance>>,
     /// Accept an answer that lacks shards or segments. `missing_rows` then names them.
-    partial_ok: bool,
+    pub(super) partial_ok: bool,
     /// Milliseconds until the caller gives up.
-    timeout_ms: u32,
+    pub(super) timeout_ms: u32,
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -131,7 +131,9 @@ pub(super) async fn get(
     let v1::GetResponse { rows, missing_rows, read_at, versions } = asked.send(request).await?;
     let (extent, versions) =
         (Extent::new(missing_rows, &read_at), get.with_versions.then_some(versions));
-    Ok(page(&schema, (rows, extent), encoded.get(), |got| to_json(&Got { versions, ..got })))
+    page(&schema, (rows, extent), encoded.get(), |got, bytes| {
+        asked.json(&Got { versions, ..got }, bytes)
+    })
 }
 
 pub(super) async fn scroll(
@@ -165,15 +167,17 @@ pub(super) async fn scroll(
     add_keys(&mut rows.get_or_insert_default().columns, keys);
     let (schema, extent) = (asked.schema().await?, Extent::new(missing_rows, &read_at));
     let next = next_of(&next);
-    Ok(page(&schema, (rows, extent), encoded.get(), |got| to_json(&Scrolled { got, next })))
+    page(&schema, (rows, extent), encoded.get(), |got, bytes| {
+        asked.json(&Scrolled { got, next }, bytes)
+    })
 }
 
 fn page(
     schema: &Schema,
     (rows, extent): (Option<v1::RowBatch>, Extent),
     encoding: Encoding,
-    write: impl FnOnce(Got<'_>) -> Vec<u8>,
-) -> Reply {
+    write: impl FnOnce(Got<'_>, usize) -> Result<Vec<u8>>,
+) -> Result<Reply> {
     let rows = rows.unwrap_or_default();
     let table = Table::new(schema, rows.ids.as_ref(), &rows.columns, encoding);
     let got = Got {
@@ -182,8 +186,8 @@ fn page(
         versions: None,
         extent,
     };
-    let text = aside(rows.encoded_len(), || write(got)).into();
-    Reply::Json { text, has_vectors: table.has_vectors() }
+    let text = write(got, rows.encoded_len())?.into();
+    Ok(Reply::Json { text, has_vectors: table.has_vectors() })
 }
 
 pub(super) async fn count(

@@ -4,7 +4,8 @@ use super::Asked;
 use super::hits::{Showing, found, found_batch};
 use super::options::{Encoded, Filtered, Reading, cursor_of};
 use super::stages::{Stage, Trees, look_up};
-use crate::json::{AnyCase, Raw, at, items, read};
+use crate::costs::EXPRESSION_COPIES;
+use crate::json::{AnyCase, Raw, at, items, read, read_at};
 use crate::messages::{Plain, plain_schemas};
 use crate::reply::Reply;
 use crate::rows::{Examples, Id, Tenant, Vector, parameters_of, query_vectors, single_id};
@@ -13,7 +14,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use vicinal_api::v1::{self, query::Kind};
-use vicinal_forms::{Diverse, Facet, Fusion, Likeness, Ranking, condition, effort_of};
+use vicinal_forms::{
+    Diverse, Facet, Fusion, Likeness, Ranking, condition, condition_bytes, effort_of,
+};
+use vicinal_gate::spend;
 use vicinal_service::Declared;
 use vicinal_types::{Column, Error, Result, Schema, limits};
 
@@ -63,7 +67,8 @@ pub(super) struct Batch {
     #[schemars(with = "Option<Vec<String>>")]
     texts: Option<Raw>,
     /// A tree of stages for each search, in place of these three.
-    queries: Option<Vec<Stage>>,
+    #[schemars(with = "Option<Vec<Stage>>")]
+    queries: Option<Raw>,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
@@ -115,6 +120,9 @@ pub(super) struct Options {
     /// That formula with its parameters.
     #[serde(skip)]
     expression: Option<v1::Filter>,
+    /// The memory of that.
+    #[serde(skip)]
+    expression_bytes: usize,
     /// Prefer hits that differ from those before them.
     diverse: Diverse,
     /// The score at which hits end.
@@ -136,9 +144,11 @@ pub(super) struct Options {
     /// Count all matches.
     total: bool,
     /// Count them by these too.
+    #[serde(deserialize_with = "Facet::read_list")]
     facets: Vec<Facet>,
     /// Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then
     /// matches all rows.
+    #[serde(deserialize_with = "Facet::read_list")]
     order_by: Vec<String>,
 }
 
@@ -278,12 +288,15 @@ impl Options {
         let shared = (!others.is_empty()).then(|| filtered.share_with(&others)).transpose()?;
         let mut parameters = parameters_of(shared.flatten().as_deref())?;
         asked.respell(&expressions, &mut parameters).await?;
-        self.expression = self.formula.as_ref().map(|formula| condition(formula, &parameters));
-        if self.facets.len().max(self.order_by.len()) > limits::FACETS_MAX {
-            return Err(Error::invalid(format!(
-                "a search has at most {} facets, and as many keys in `order_by`",
-                limits::FACETS_MAX
-            )));
+        if !expressions.is_empty() {
+            let memory = asked.memory();
+            for text in expressions {
+                memory.take(EXPRESSION_COPIES * condition_bytes(text, &parameters))?;
+            }
+        }
+        if let Some(formula) = &self.formula {
+            self.expression_bytes = condition_bytes(formula, &parameters);
+            self.expression = Some(condition(formula, &parameters));
         }
         let facets = self
             .facets
@@ -323,7 +336,7 @@ async fn trees_of(
     make: impl Fn(&mut Trees<'_>) -> Result<Vec<v1::Query>>,
 ) -> Result<(Declared, Vec<v1::Query>)> {
     let read = |schema: &Schema| {
-        let mut trees = Trees::new(schema);
+        let mut trees = Trees::new(asked, schema);
         Ok((make(&mut trees)?, trees.lookups, trees.text_columns))
     };
     let (schema, (mut queries, lookups, mut texts)) = asked.read(read).await?;
@@ -398,10 +411,8 @@ pub(super) async fn search(
     let request = options.message(&asked, filtered, &reading).await?;
     let (schema, request) = single(&asked, sought, &options, request).await?;
     let answer = asked.send(request).await?;
-    Ok(found(
-        Showing { schema: &schema, group_by: &options.group_by, encoding: encoded.get() },
-        answer,
-    ))
+    let showing = Showing { schema: &schema, group_by: &options.group_by, encoding: encoded.get() };
+    found(&asked, &reading, showing, answer).await
 }
 
 pub(super) async fn explain(
@@ -460,7 +471,7 @@ pub(super) async fn search_batch(
     let answer =
         asked.send(v1::SearchBatchRequest { vectors, queries, ..one.into_batch() }).await?;
     let showing = Showing { schema: &schema, group_by: &options.group_by, encoding: encoded.get() };
-    Ok(found_batch(showing, answer))
+    found_batch(&asked, &reading, showing, answer).await
 }
 
 impl Batch {
@@ -471,11 +482,12 @@ impl Batch {
         trees: &mut Trees<'_>,
     ) -> Result<Vec<v1::Query>> {
         if let Some(queries) = &self.queries {
-            if queries.is_empty() {
-                return Err(at("queries", "there are none"));
-            }
-            let tree = |(at, tree)| trees.query(tree, &format!("queries[{at}]"));
-            return queries.iter().enumerate().map(tree).collect();
+            // One at a time, since a stage as it is written takes more memory than its message.
+            let tree = |(number, tree): (usize, &RawValue)| {
+                let place = format!("queries[{number}]");
+                trees.query(&read_at::<Stage>(tree, &place)?, &place)
+            };
+            return listed("queries", queries)?.into_iter().enumerate().map(tree).collect();
         }
         let [texts, vectors, abouts] =
             [("texts", &self.texts), ("vectors", &self.vectors), ("abouts", &self.abouts)]
@@ -491,7 +503,10 @@ impl Batch {
                 "with the formula and the names in each, {count} searches take more than {bytes_max} bytes, the limit of limits.message_bytes; send fewer at once"
             )));
         }
+        let each = options.expression_bytes + size_of_val(&options.rerank_columns[..]);
+        trees.memory().take(EXPRESSION_COPIES * count * each)?;
         let tree = |number: usize| {
+            spend(size_of::<Stage>() + each)?;
             let text = |key, all: &[&RawValue]| {
                 let given = all.get(number).map(|text| read::<String>(text)).transpose();
                 given.map_err(|reason| at(format!("{key}[{number}]"), reason))

@@ -1,12 +1,15 @@
 //! The values in the stages of a search, and the vectors that they name by a row's id.
 
 use super::Asked;
+use crate::costs::{EXPRESSION_COPIES, charge_parameters};
 use crate::json::{Raw, at, items, shown};
 use crate::rows::{Tenant, parameters_of, query_vectors, respell, single_id, typed_ids};
 use serde_json::value::RawValue;
+use std::cell::OnceCell;
 use vicinal_api::v1::{self, column_values::Values as Cells, query::Kind};
-use vicinal_forms::Values;
-use vicinal_types::{Error, Result, Schema, limits};
+use vicinal_forms::{Values, condition_bytes};
+use vicinal_service::SearchMemory;
+use vicinal_types::{Error, ErrorKind, Result, Schema, limits};
 
 /// The rows whose vectors one request may search for. Each is read by itself.
 const LOOKUPS_MAX: usize = 256;
@@ -19,6 +22,9 @@ pub(super) struct Trees<'a> {
     pub(super) lookups: Vec<Lookup>,
     /// The columns that stages with words read.
     pub(super) text_columns: Vec<String>,
+    asked: &'a Asked,
+    /// A plain search needs none.
+    memory: OnceCell<SearchMemory>,
 }
 
 /// A vector that is to be read from a row.
@@ -29,13 +35,24 @@ pub(super) struct Lookup {
 }
 
 impl<'a> Trees<'a> {
-    pub(super) fn new(schema: &'a Schema) -> Self {
-        Self { schema, lookups: Vec::new(), text_columns: Vec::new() }
+    pub(super) fn new(asked: &'a Asked, schema: &'a Schema) -> Self {
+        Self {
+            schema,
+            lookups: Vec::new(),
+            text_columns: Vec::new(),
+            asked,
+            memory: OnceCell::new(),
+        }
+    }
+
+    /// The budget for the messages of all trees.
+    pub(super) fn memory(&self) -> &SearchMemory {
+        self.memory.get_or_init(|| self.asked.memory())
     }
 
     /// `place` names the stage in faults. Without one, its keys are those of the body.
     pub(super) fn query(&mut self, tree: &Stage, place: &str) -> Result<v1::Query> {
-        let read = |(place, stage)| self.values(stage).map_err(|error| at(place, error.message()));
+        let read = |(place, stage)| self.values(stage).map_err(|error| placed(place, error));
         let all =
             tree.stages(place.to_owned())?.into_iter().map(read).collect::<Result<Vec<_>>>()?;
         tree.message(&mut all.into_iter()).map_err(|error| at(place, error.message()))
@@ -59,8 +76,17 @@ impl<'a> Trees<'a> {
         };
         let tenant = stage.key.as_deref().map(|key| Tenant::of(schema, key, "key")).transpose()?;
         let expressions = [&stage.filter, &stage.scope, &stage.formula].into_iter().flatten();
+        if !stage.inputs.is_empty() {
+            self.memory().take(stage.inputs.len().next_multiple_of(4) * size_of::<v1::Query>())?;
+        }
+        if let Some(given) = &stage.parameters {
+            charge_parameters(given, &self.memory().another())?;
+        }
         let mut parameters = parameters_of(stage.parameters.as_deref())?;
-        respell(schema, &Vec::from_iter(expressions.map(String::as_str)), &mut parameters)?;
+        respell(schema, &Vec::from_iter(expressions.clone().map(String::as_str)), &mut parameters)?;
+        for text in expressions {
+            self.memory().take(EXPRESSION_COPIES * condition_bytes(text, &parameters))?;
+        }
         Ok(Values {
             vector: stage.vector.as_deref().map(vector).transpose()?,
             column: stage.id.as_deref().map(|id| self.note_lookup(id, column)).transpose()?,
@@ -95,6 +121,11 @@ impl<'a> Trees<'a> {
         self.lookups.push(Lookup { ids, shown: shown(id.get()), column: column.clone() });
         Ok(column)
     }
+}
+
+/// A fault of a stage with its place. A lack of memory is that of the whole request.
+fn placed(place: String, error: Error) -> Error {
+    if error.kind() == ErrorKind::Exhausted { error } else { at(place, error.message()) }
 }
 
 /// Reads an id, or a list of ids and vectors, which stands under `key`.

@@ -11,6 +11,7 @@ use vicinal_sources::Error;
 use vicinal_sources::postgres::{Key, Relation, Scope};
 use vicinal_terminal::flags::session_text;
 use vicinal_terminal::output;
+use vicinal_types::frozen::{list, quoted};
 
 /// The keys of one query.
 const KEYS: u16 = 4_096;
@@ -59,14 +60,11 @@ impl Copy {
         })
     }
 
-    /// All that decides what the rows should be, apart from their values.
+    /// All that decides what the rows should be, apart from their values. The state file has a hash
+    /// of this, and another spelling would have all rows compared again.
     pub(super) fn shape(&self) -> String {
-        let mut columns = Vec::from_iter(self.layout.column_names());
-        columns.sort_unstable();
-        format!(
-            "{} {} {columns:?} {:?} {}",
-            self.relation.shape, self.owned, self.options.renames, self.writer.shape
-        )
+        let names = spell_names(self.layout.column_names().collect(), &self.options.renames);
+        format!("{} {} {names} {}", self.relation.shape, self.owned, self.writer.shape)
     }
 
     pub(super) async fn has_changed(&self) -> Result<bool, Error> {
@@ -212,5 +210,25 @@ impl Copy {
         if self.writer.is_check && self.doubts.len() < DOUBTS_MAX {
             self.doubts.extend(keys);
         }
+    }
+}
+
+fn spell_names(mut columns: Vec<&str>, renames: &[(String, String)]) -> String {
+    columns.sort_unstable();
+    let renames = renames.iter().map(|(from, to)| format!("({}, {})", quoted(from), quoted(to)));
+    format!("{} {}", list(columns.into_iter().map(quoted)), list(renames))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_names_of_a_shape_keep_their_spelling() {
+        let renames = [("Größe".to_owned(), "size".to_owned())];
+        assert_eq!(
+            spell_names(vec!["v", "size"], &renames),
+            r#"["size", "v"] [("Größe", "size")]"#
+        );
     }
 }

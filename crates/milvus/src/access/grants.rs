@@ -184,7 +184,8 @@ fn set_right(
     for old in grants.iter().filter(|grant| grant.scope == *scope && grant.rows.is_none()) {
         registry.revoke(role, old.right, scope)?;
     }
-    let grant = right.map(|right| Grant { right, scope: scope.clone(), rows: None });
+    let has_history = grants.iter().any(|grant| grant.scope == *scope && grant.has_history);
+    let grant = right.map(|right| Grant { right, scope: scope.clone(), rows: None, has_history });
     grant.map_or(Ok(()), |grant| registry.grant(role, grant).map(drop))
 }
 

@@ -182,6 +182,10 @@ static ROUTES: &[Route] = routes! { asked;
     "databases/drop_properties" "AlterDatabase" alter_database(&asked).await?;
 };
 
+pub(super) fn paths() -> impl Iterator<Item = String> {
+    ROUTES.iter().map(|route| format!("{START}{}", route.path))
+}
+
 pub(super) fn find(path: &str) -> Result<&'static Route, String> {
     let asked = path.strip_prefix(START).unwrap_or_default().trim_end_matches('/');
     ROUTES.iter().find(|route| route.path == asked).ok_or_else(|| {

@@ -290,12 +290,17 @@ impl<'a> Writer<'a> {
             return handler(native, request).await.map_err(|error| self.failed(error.into()));
         }
         let end = self.cx.unix_micros() + micros(PATIENCE);
+        let mut is_in_doubt = false;
         loop {
-            match handler(native, request.clone()).await {
+            let error = match handler(native, request.clone()).await {
                 Ok(answer) => return Ok(answer),
-                Err(error) if self.waits_after(&error, end).await => {}
-                Err(error) if self.is_repeatable => return Err(self.failed(error.into())),
-                Err(error) => return Err(self.failed(unknown(error))),
+                Err(error) if is_in_doubt => error.in_doubt(),
+                Err(error) => error,
+            };
+            is_in_doubt = error.may_be_applied();
+            if !self.waits_after(&error, end).await {
+                let failure = if self.is_repeatable { error.into() } else { unknown(error) };
+                return Err(self.failed(failure));
             }
         }
     }
@@ -330,8 +335,9 @@ impl<'a> Writer<'a> {
         if written == 0 {
             return failure;
         }
-        let failure =
-            failure.reworded(|reason| format!("{written} rows were written, then: {reason}"));
+        let failure = failure
+            .in_doubt()
+            .reworded(|reason| format!("{written} rows were written, then: {reason}"));
         if self.is_repeatable { failure } else { failure.for_good() }
     }
 }
@@ -343,7 +349,7 @@ fn unknown(error: Error) -> Failure {
         return error.into();
     }
     let reword = |reason: &str| format!("some of the rows may have been written: {reason}");
-    Failure::from(error).for_good().reworded(reword)
+    Failure::from(error).in_doubt().for_good().reworded(reword)
 }
 
 fn count(ids: Option<&v1::Ids>) -> usize {

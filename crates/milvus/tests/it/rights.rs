@@ -24,7 +24,7 @@ async fn granted(rig: &Rig, name: &str, right: Right, scope: &str, rows: Option<
     let () = manage(
         rig,
         "Access/GrantRight",
-        v1::GrantRightRequest { role: name.into(), grant: Some(grant) },
+        v1::GrantRightRequest { role: name.into(), grant: Some(grant), history: false },
     )
     .await;
     let request =

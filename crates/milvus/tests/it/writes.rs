@@ -328,7 +328,11 @@ async fn a_row_rule_holds_for_writes_and_says_what_was_left_out() {
         v1::Grant { right: v1::Right::Write.into(), scope: "c".into(), rows: Some("n = 2".into()) };
     let mut access = AccessClient::new(rig.native());
     access
-        .grant_right(v1::GrantRightRequest { role: "second".into(), grant: Some(grant) })
+        .grant_right(v1::GrantRightRequest {
+            role: "second".into(),
+            grant: Some(grant),
+            history: false,
+        })
         .await
         .unwrap();
     let create = |role: &str| v1::CreateKeyRequest {

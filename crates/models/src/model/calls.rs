@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
 use vicinal_config::ModelConfig;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// The pause after the first failure, unless the endpoint names one. Each further one is four times
 /// as long.
@@ -76,7 +76,8 @@ impl Model {
                 let setting = if side == Side::Rows { "max_calls" } else { "max_query_calls" };
                 return Err(Error::exhausted(self.said(&format!(
                     "has had no free call for {ms} ms; try again later, or raise its {setting}"
-                ))));
+                )))
+                .because(Reason::ModelFailed));
             }
         }
     }
@@ -131,6 +132,7 @@ impl Model {
             Error::unavailable(format!(
                 "{reason}; it refuses any text, so check its key_file and fields"
             ))
+            .because(Reason::ModelFailed)
         })
     }
 
@@ -150,7 +152,8 @@ impl Model {
             let quiet = until
                 .map_or(Duration::ZERO, |until| until.saturating_duration_since(self.clock.now()));
             if !quiet.is_zero() && Instant::now() + quiet > last_start {
-                let error = Error::exhausted(self.said("has asked for a pause; try again later"));
+                let error = Error::exhausted(self.said("has asked for a pause; try again later"))
+                    .because(Reason::ModelFailed);
                 return Err(error.retry_after(quiet));
             } else if !wait.max(quiet).is_zero() {
                 sleep(wait.max(quiet)).await;
@@ -158,7 +161,9 @@ impl Model {
             let (error, asked) = match self.paid_call(terms, texts).await {
                 Ok(vectors) => return Ok(Ok(vectors)),
                 Err(Failure::Refused(what)) => return Ok(Err(self.said(&what))),
-                Err(Failure::Wrong(what)) => return Err(Error::unavailable(self.said(&what))),
+                Err(Failure::Wrong(what)) => {
+                    return Err(Error::unavailable(self.said(&what)).because(Reason::ModelFailed));
+                }
                 Err(Failure::Limited(what, asked)) => (Error::exhausted(self.said(&what)), asked),
                 Err(Failure::Down(what, asked)) => (Error::unavailable(self.said(&what)), asked),
             };
@@ -168,7 +173,7 @@ impl Model {
                 *until = Some(self.clock.now() + wait).max(*until);
             }
             if attempt == attempts || Instant::now() + wait > last_start {
-                return Err(error.retry_after(wait));
+                return Err(error.because(Reason::ModelFailed).retry_after(wait));
             }
             (attempt, pause) = (attempt + 1, (pause * 4).min(PAUSE_MAX));
         }
@@ -271,7 +276,7 @@ impl Model {
         }
     }
 
-    /// Clients know the errors of a model by this beginning.
+    /// Released clients know the errors of a model by this beginning.
     pub(super) fn said(&self, what: &str) -> String {
         format!("model `{}` {what}", self.name)
     }

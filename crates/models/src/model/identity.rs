@@ -6,7 +6,7 @@ use crate::fingerprint;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// A model that is in use is probed this often.
 const PROBE_PAUSE: Duration = Duration::from_secs(30);
@@ -55,7 +55,8 @@ impl Model {
         self.doubt();
         Err(Error::unavailable(self.said(&format!(
             "is not the one that made the vectors of this column: a fixed text now gets another vector, at cosine {cosine:.2}; bring that model back with its `fields`, or fill a new column with `vicinal embed`"
-        ))))
+        )))
+        .because(Reason::ModelFailed))
     }
 
     /// Embeds the fixed text as a row, and notes its fingerprint.

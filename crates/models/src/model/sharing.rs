@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::oneshot;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// The texts that wait, oldest first.
 #[derive(Default)]
@@ -61,7 +61,10 @@ impl Model {
     /// Embeds the fixed text for a search. Those that wait for it share that too.
     pub(super) async fn share_probe(self: &Arc<Self>, terms: &Terms) -> Result<Vector> {
         let mut outcomes = self.share_calls(terms, &[0], &|_| PROBE_TEXT.to_owned()).await?;
-        outcomes.swap_remove(0).1.map_err(Error::unavailable)
+        outcomes
+            .swap_remove(0)
+            .1
+            .map_err(|text| Error::unavailable(text).because(Reason::ModelFailed))
     }
 
     /// Makes calls for the oldest texts until none of this job waits.
@@ -125,8 +128,6 @@ impl Model {
 
 fn fail(texts: VecDeque<Waiting>, error: &Error) {
     for Waiting { reply, .. } in texts {
-        let own = Error::new(error.kind(), error.message());
-        let _has_left =
-            reply.send(Err(error.retry_hint().into_iter().fold(own, Error::retry_after)));
+        let _has_left = reply.send(Err(error.reworded(error.message())));
     }
 }

@@ -4,7 +4,7 @@ use super::MemoryBudget;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// An answer is in memory twice: as rows and as the encoded message.
 const COPIES: u64 = 2;
@@ -63,6 +63,11 @@ impl AnswerMemory {
         self.bytes.load(Ordering::Relaxed)
     }
 
+    /// The most that one request may build on its node.
+    pub(crate) fn request_bytes_max(&self) -> usize {
+        self.of_node.as_ref().map_or(usize::MAX, |node| node.budget.request_bytes_max())
+    }
+
     /// Reserves memory for more of the answer. Returns whether there was room.
     pub fn take(&self, bytes: usize) -> bool {
         let Some(node) = &self.of_node else { return true };
@@ -93,6 +98,7 @@ impl AnswerMemory {
         Err(Error::exhausted(format!(
             "the answer takes {own} bytes of memory, others on their way take {others}, and memory.limit_bytes ({limit}) has no room for both; try again, or ask for fewer rows at once"
         ))
+        .because(Reason::MemoryFull)
         .retry_after(RETRY_AFTER))
     }
 

@@ -12,6 +12,12 @@ use vicinal_types::{ColumnType, Error, IdType, Result, ScalarType, Schema};
 /// Maximum encoded size of an integer or a string length.
 const NUMBER_BYTES_MAX: usize = 10;
 
+/// About the memory of an integer or an empty string, which take one byte in a message.
+const NUMBER_MEMORY_BYTES: usize = 16;
+
+/// So few numbers of a query are not counted. They are a million in the largest batch.
+const FEW_NUMBERS: usize = 64;
+
 /// The size of values in a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Size {
@@ -125,13 +131,14 @@ fn of_values(scalar: ScalarType, values: &ArrayRef, range: Range<usize>) -> Size
 pub struct AnswerRoom {
     bytes_max: usize,
     taken: AtomicUsize,
+    numbers: AtomicUsize,
     memory: AnswerMemory,
 }
 
 impl AnswerRoom {
     /// Room for `bytes_max` bytes, charged to `memory`.
     pub fn new(bytes_max: usize, memory: AnswerMemory) -> Self {
-        Self { bytes_max, taken: AtomicUsize::new(0), memory }
+        Self { bytes_max, taken: AtomicUsize::new(0), numbers: AtomicUsize::new(0), memory }
     }
 
     /// A budget of the same size for another answer.
@@ -148,9 +155,21 @@ impl AnswerRoom {
     /// Reserves room for some rows and returns whether they fit. If not, the answer will be
     /// refused, so they need not be copied.
     pub fn take(&self, rows: impl Iterator<Item = Size>) -> bool {
-        let bytes: usize = rows.map(Size::least).sum();
+        let mut size = Size::default();
+        rows.for_each(|row| size += row);
+        let bytes = size.least();
         let before = self.taken.fetch_add(bytes, Ordering::Relaxed);
-        before.saturating_add(bytes) <= self.bytes_max && self.memory.take(bytes)
+        before.saturating_add(bytes) <= self.bytes_max
+            && (size.numbers <= FEW_NUMBERS
+                || self
+                    .holds(self.numbers.fetch_add(size.numbers, Ordering::Relaxed) + size.numbers))
+            && self.memory.take(bytes)
+    }
+
+    /// Whether one request may have so many numbers in memory. A page is already cut to size.
+    fn holds(&self, numbers: usize) -> bool {
+        self.bytes_max == usize::MAX
+            || numbers * NUMBER_MEMORY_BYTES <= self.memory.request_bytes_max()
     }
 
     /// Refuses an answer that is too large for a message or for the remaining memory. Otherwise
@@ -161,6 +180,13 @@ impl AnswerRoom {
     pub fn check(&self) -> Result<AnswerMemory> {
         let (bytes, max) = (self.taken.load(Ordering::Relaxed), self.bytes_max);
         if bytes <= max {
+            let numbers = self.numbers.load(Ordering::Relaxed);
+            if numbers > 0 && !self.holds(numbers) {
+                return Err(Error::exhausted(format!(
+                    "the {numbers} values of the answer need more than {} bytes of memory, its share of memory.limit_bytes; ask for fewer rows or columns",
+                    self.memory.request_bytes_max()
+                )));
+            }
             self.memory.check()?;
             return Ok(self.memory.hand_over());
         }

@@ -15,6 +15,10 @@ use crate::postings::Recipe;
 /// Nanoseconds for a row of a list.
 const LISTED_NANOS: u64 = 2;
 
+/// The memory of all tests of one filter. The most tests with the most different words take 100 MiB, so
+/// only synonyms and long phrases reach it.
+const TESTS_BYTES_MAX: usize = 128 << 20;
+
 /// A test whose words are analysed.
 pub(super) struct Words {
     recipe: Recipe,
@@ -23,7 +27,35 @@ pub(super) struct Words {
 }
 
 impl Words {
-    pub(super) fn new(schema: &Schema, test: &WordTest) -> Result<Self> {
+    /// Analyses the tests of a filter. Equal ones, such as those of one parameter, share their words.
+    pub(super) fn of_tests(schema: &Schema, tests: &[WordTest]) -> Result<Vec<Arc<Self>>> {
+        let mut all: Vec<Arc<Self>> = Vec::with_capacity(tests.len());
+        let mut bytes = 0;
+        for test in tests {
+            let is_same = |known: &WordTest| {
+                known.wanted == test.wanted && known.index == test.index && known.text == test.text
+            };
+            if let Some(at) = tests[..all.len()].iter().position(is_same) {
+                all.push(Arc::clone(&all[at]));
+                continue;
+            }
+            let words = Self::new(schema, test)?;
+            bytes += words.memory_bytes();
+            if bytes > TESTS_BYTES_MAX {
+                return Err(Error::invalid(format!(
+                    "the words of the filter take more than {TESTS_BYTES_MAX} bytes with their synonyms; test fewer"
+                )));
+            }
+            all.push(Arc::new(words));
+        }
+        Ok(all)
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        size_of::<Self>() + self.query.memory_bytes()
+    }
+
+    fn new(schema: &Schema, test: &WordTest) -> Result<Self> {
         let recipe = Recipe::of_text(schema, schema.text_index(&test.index)?)?;
         let query = recipe.query(|rules| match test.wanted {
             WordsWanted::All | WordsWanted::Any => Query::plain(rules, &test.text),

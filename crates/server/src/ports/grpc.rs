@@ -252,14 +252,12 @@ impl GrpcPort {
         let (age, (stay, staying)) = (self.age.unwrap_or(Duration::MAX), watch::channel(()));
         let end = Instant::now().checked_add(age.saturating_add(self.grace));
         let unwanted = self.unwanted(Arc::clone(&remote));
+        let io = Connection::new(stream, Arc::clone(&remote), self.handshakes.timeout);
         let (door, answerer) = (Arc::clone(&self.door), Answerer::new(self.carried));
         let session = Arc::new(Session { door, remote, answerer, staying, end });
         // Boxed, or hyper and tokio would copy its kilobytes five times.
         let service = service_fn(move |request| Box::pin(Arc::clone(&session).answer(request)));
-        let (io, cork) = Corked::new(
-            Connection::new(stream, self.handshakes.timeout),
-            Arc::clone(&self.connections),
-        );
+        let (io, cork) = Corked::new(io, Arc::clone(&self.connections));
         let mut connection = pin!(self.http2.serve_connection(TokioIo::new(io), service));
         let ended = tokio::select! {
             ended = cork.drive(connection.as_mut()) => ended,

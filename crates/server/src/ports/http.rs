@@ -1,20 +1,21 @@
 //! The HTTP port: /metrics, /healthz, /readyz and the profiles below /debug. All else goes to the
 //! door for HTTP.
 
+mod acceptor;
 mod connection;
 mod debug;
 
-use super::ACCEPT_PAUSE;
 use crate::entrance::Entrance;
 use crate::rest::RestDoor;
 use ::http::uri::Authority;
 use ::http::{HeaderMap, Method, Request, Response, StatusCode, header};
+use acceptor::{Acceptor, Arrival};
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
 use std::net::IpAddr;
 use std::sync::{Arc, Weak};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -79,26 +80,29 @@ impl HttpPort {
         }
     }
 
-    /// Serves the port until the task is aborted.
-    pub(crate) async fn serve(self: Arc<Self>, listener: TcpListener, handshakes: Handshakes) {
+    /// Begins to accept connections. The future serves them until it is dropped.
+    pub(crate) fn open(
+        self: &Arc<Self>,
+        listener: TcpListener,
+        handshakes: Handshakes,
+    ) -> std::io::Result<impl Future<Output = ()> + use<>> {
+        let acceptor = Acceptor::start(Arc::clone(self), listener, handshakes.clone())?;
+        Ok(Arc::clone(self).serve(acceptor, handshakes))
+    }
+
+    async fn serve(self: Arc<Self>, mut acceptor: Acceptor, handshakes: Handshakes) {
         let mut tasks = JoinSet::new();
         tasks.spawn(debug::end_profiles_at_stop(self.life.clone()));
         loop {
-            let stream = tokio::select! {
-                accepted = listener.accept() => match accepted {
-                    Ok((stream, _)) => stream,
-                    Err(error) => {
-                        tracing::warn!(%error, "cannot accept an HTTP connection");
-                        tokio::time::sleep(ACCEPT_PAUSE).await;
-                        continue;
-                    }
-                },
+            let Arrival { stream, seat } = tokio::select! {
+                arrival = acceptor.next() => arrival,
                 Some(_) = tasks.join_next(), if !tasks.is_empty() => continue,
             };
-            let Some(seat) = self.seat() else { continue };
             let (port, handshakes) = (Arc::clone(&self), handshakes.clone());
             tasks.spawn(async move {
-                if let Err(error) = port.converse(stream, &handshakes, seat).await {
+                let served =
+                    async { port.converse(TcpStream::from_std(stream)?, &handshakes, seat).await };
+                if let Err(error) = served.await {
                     tracing::debug!(%error, "an HTTP connection ended early");
                 }
             });

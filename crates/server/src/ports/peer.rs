@@ -142,6 +142,7 @@ impl PeerPort {
     ) -> io::Result<()> {
         let remote = Arc::new(Remote {
             has_caller: true.into(),
+            hold: Default::default(),
             address: stream.get_ref().0.peer_addr()?,
             skips_tls: false,
             certificate: None,

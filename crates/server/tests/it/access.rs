@@ -4,16 +4,22 @@
 
 mod audit;
 mod callers;
+mod feed;
 mod forwarded;
+mod golden;
+mod history;
 mod json;
 mod multiplexed;
 mod names;
 mod rights;
 mod row_rules;
+mod sessions;
 mod streams;
 mod tenants;
 mod tls;
+mod withdrawn;
 
+use crate::json::Web;
 use crate::serving::{TestServer, config, connect};
 use std::path::Path;
 use std::sync::Arc;
@@ -52,6 +58,11 @@ impl Guarded {
     async fn grant(&self, role: &str, grant: v1::Grant) {
         let request = v1::GrantRightRequest { role: role.into(), grant: Some(grant) };
         self.admin.grant(request).await.expect("granted");
+    }
+
+    /// A caller of the HTTP port with a new key.
+    async fn web(&self, name: &str, grant: v1::Grant) -> Web {
+        self.server.web().key(&self.key(name, &[grant]).await)
     }
 
     /// Makes a key and a role of one name.

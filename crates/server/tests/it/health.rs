@@ -136,3 +136,19 @@ async fn every_answer_carries_its_own_request_id() {
     let failed = server.search().search(nearest(0.0, 1)).await.expect_err("no collection");
     assert!(failed.metadata().contains_key("x-request-id"));
 }
+
+#[tokio::test]
+async fn health_is_answered_while_the_threads_that_read_requests_are_busy() {
+    use std::io::{Read as _, Write as _};
+    let server = TestServer::start().await;
+    // These calls block the only thread of the server's runtime.
+    for path in ["/healthz", "/readyz"] {
+        let mut stream = std::net::TcpStream::connect(server.running.http_addr()).expect("a port");
+        stream.set_read_timeout(Some(std::time::Duration::from_secs(30))).expect("a socket");
+        let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        stream.write_all(request.as_bytes()).expect("it is sent");
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).expect("an answer");
+        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    }
+}

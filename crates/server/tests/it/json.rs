@@ -95,6 +95,11 @@ impl Web {
         self.send(&format!("POST /v1/collections/{verb}"), body.to_string()).await
     }
 
+    /// Calls an RPC, as in `Rows/Count`.
+    pub(crate) async fn rpc(&self, name: &str, message: Value) -> Answer {
+        self.send(&format!("POST /vicinal.v1.{name}"), message.to_string()).await
+    }
+
     /// Asks a verb, which must succeed.
     pub(crate) async fn ok(&self, verb: &str, body: Value) -> Value {
         self.ask(verb, body).await.ok()
@@ -150,6 +155,15 @@ impl Answer {
 
     pub(crate) fn text(&self) -> String {
         String::from_utf8_lossy(&self.bytes).into_owned()
+    }
+
+    /// The last message of a stream that has succeeded.
+    #[track_caller]
+    pub(crate) fn last(&self) -> Value {
+        let text = self.text();
+        let last: Value = serde_json::from_str(text.lines().next_back().unwrap()).unwrap();
+        assert!(self.status == 200 && last.get("error").is_none(), "{text}");
+        last
     }
 
     #[track_caller]

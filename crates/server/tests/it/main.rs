@@ -8,6 +8,7 @@ mod backups;
 mod catalogue;
 mod cluster;
 mod door;
+mod errors;
 mod feed;
 mod filters;
 mod health;
@@ -17,6 +18,8 @@ mod limits;
 mod map;
 mod models;
 mod monitoring;
+#[cfg(all(feature = "jemalloc", target_os = "linux"))]
+mod pairs;
 mod rows;
 mod search;
 mod serving;

@@ -20,12 +20,14 @@ pub(crate) fn right_in(number: i32) -> Result<Right> {
     }
 }
 
-pub(crate) fn grant_in(grant: Option<v1::Grant>) -> Result<Grant> {
-    let grant = grant.ok_or_else(|| Error::invalid("there is no grant; set `grant`"))?;
+pub(crate) fn grant_in(request: &v1::GrantRightRequest) -> Result<Grant> {
+    let grant =
+        request.grant.as_ref().ok_or_else(|| Error::invalid("there is no grant; set `grant`"))?;
     Ok(Grant {
         right: right_in(grant.right)?,
         scope: grant.scope.parse()?,
         rows: grant.rows.as_deref().map(RowRule::parse).transpose()?,
+        has_history: request.history,
     })
 }
 
@@ -78,7 +80,9 @@ pub(crate) fn key_out(key: &Key) -> v1::Key {
 
 pub(crate) fn role_out(role: &Role) -> v1::Role {
     let grants = role.grants.iter().map(grant_out).collect();
-    v1::Role { name: role.name.clone(), grants, is_built_in: role.is_built_in() }
+    let with_history = role.grants.iter().filter(|grant| grant.has_history);
+    let history_scopes = with_history.map(|grant| grant.scope.to_string()).collect();
+    v1::Role { name: role.name.clone(), grants, is_built_in: role.is_built_in(), history_scopes }
 }
 
 pub(crate) fn principal_out(principal: &Principal) -> v1::WhoAmIResponse {

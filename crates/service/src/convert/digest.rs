@@ -64,17 +64,9 @@ impl Digest {
     }
 }
 
-/// Makes the id of a change of the catalogue depend on the rest of its request. Another change with the
-/// same id is then a change of its own.
-pub(crate) fn bind_id<Q: Message>(
-    kind: &str,
-    request: &mut Q,
-    options_of: fn(&mut Q) -> &mut Option<v1::WriteOptions>,
-) {
-    let has_id =
-        |options: &mut v1::WriteOptions| options.request_id.len() == size_of::<RequestId>();
-    let Some(mut options) = options_of(request).take_if(has_id) else { return };
-    let all = [&options.request_id, kind.as_bytes(), &request.encode_to_vec()].concat();
-    options.request_id = xxh3_128(&all).to_le_bytes().to_vec();
-    *options_of(request) = Some(options);
+/// Ties the id of a change of the catalogue to its request, which comes without its options. Another
+/// change with the same id is then a change of its own. Catalogues store the result.
+pub(crate) fn bind_id(plain: RequestId, kind: &str, request: &impl Message) -> RequestId {
+    let all = [plain.0.as_slice(), kind.as_bytes(), request.encode_to_vec().as_slice()].concat();
+    RequestId(xxh3_128(&all).to_le_bytes())
 }

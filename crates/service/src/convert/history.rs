@@ -5,8 +5,8 @@ use super::{
 };
 use vicinal_api::v1;
 use vicinal_engine::{
-    Changed, Changes, ChangesPage, Collection, FeedCursor, FeedStart, History, KeptDrop, PastWrite,
-    RowChange, RowFilter, Slip, Undo, VerifiedReplica,
+    Changed, Changes, ChangesPage, Collection, FeedCursor, FeedStart, FeedVersions, History,
+    KeptDrop, PastWrite, RowChange, RowFilter, Slip, Undo, VerifiedReplica,
 };
 use vicinal_types::{Error, GroupId, Result, RowBatch};
 
@@ -83,6 +83,7 @@ fn rows_in(
 pub(crate) fn changes_in(
     request: v1::ChangesRequest,
     collection: &Collection,
+    versions: FeedVersions,
     message_bytes: usize,
 ) -> Result<Changes> {
     let start = match (&request.cursor[..], request.since_us) {
@@ -95,6 +96,7 @@ pub(crate) fn changes_in(
     };
     Ok(Changes {
         start,
+        versions,
         filter: rows_in(collection, request.key, request.filter)?,
         columns: columns_in(request.columns)?,
         bytes_max: FEED_PAGE_BYTES_MAX.min(message_bytes / 4 * 3),

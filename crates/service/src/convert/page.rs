@@ -1,7 +1,9 @@
 //! The total, facets, order and snippets of a search.
 
 use vicinal_api::v1;
-use vicinal_engine::{Facet, FacetCounts, FacetValue, GroupColumn, Matches, ResultPage};
+use vicinal_engine::{
+    Facet, FacetCounts, FacetValue, GroupColumn, Matches, ResultPage, RowFilter, SearchMemory,
+};
 use vicinal_types::{Error, Result};
 
 use super::aggregate::{order_in, unit_in};
@@ -18,13 +20,23 @@ pub(super) fn wants_page(batch: &v1::SearchBatchRequest) -> bool {
         || batch.snippet_characters > 0
 }
 
-pub(super) fn page_in(batch: &mut v1::SearchBatchRequest) -> Result<ResultPage> {
+pub(super) fn page_in(
+    batch: &mut v1::SearchBatchRequest,
+    memory: &SearchMemory,
+) -> Result<ResultPage> {
     let key = |key| {
-        filter_in(key).map_err(|error| Error::new(error.kind(), format!("in `order_by`, {error}")))
+        let key = filter_in(key)
+            .map_err(|error| Error::new(error.kind(), format!("in `order_by`, {error}")))?;
+        memory.take(key.memory_bytes()).map(|()| key)
+    };
+    let facet = |facet| {
+        let facet = facet_in(facet)?;
+        let filter_bytes = facet.filter.as_ref().map_or(0, RowFilter::memory_bytes);
+        memory.take(size_of::<Facet>() + filter_bytes).map(|()| facet)
     };
     Ok(ResultPage {
         total: batch.total,
-        facets: batch.facets.drain(..).map(facet_in).collect::<Result<_>>()?,
+        facets: batch.facets.drain(..).map(facet).collect::<Result<_>>()?,
         order: batch.order_by.drain(..).map(key).collect::<Result<_>>()?,
         snippet_characters: batch.snippet_characters as usize,
     })

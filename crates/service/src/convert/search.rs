@@ -9,8 +9,11 @@ use super::rows::columns_in;
 use super::trees::{one, tree_explain_in, trees_in, uses_now};
 use super::vectors::{DenseColumn, Parsed};
 use vicinal_api::v1;
-use vicinal_engine::{Collection, Explain, GroupHits, Search, TreeSearch};
+use vicinal_engine::{Collection, Explain, GroupHits, Search, SearchMemory, TreeSearch};
 use vicinal_types::{Effort, Error, Result, ScalarValue, VectorInput, limits};
+
+/// About the memory of one column in the hits of one query, without its values: its arrays and its message.
+const COLUMN_BYTES: usize = 512;
 
 /// A parsed [`Inquiry`].
 #[derive(Debug)]
@@ -40,16 +43,23 @@ impl Asked {
     }
 }
 
-/// Parses a search, a batch or the question for a plan.
-pub(crate) fn search_in(collection: &Collection, inquiry: Inquiry) -> Result<Asked> {
+/// Parses a search, a batch or the question for a plan. `budget` gives what the parsing is charged to. A plain
+/// search needs none.
+pub(crate) fn search_in(
+    collection: &Collection,
+    inquiry: Inquiry,
+    budget: impl FnOnce() -> SearchMemory,
+) -> Result<Asked> {
     let has_trees = inquiry.has_trees();
     let Inquiry { mut batch, is_batch, cursor, explain } = inquiry;
     if has_trees {
         let explain = explain.map(|how| tree_explain_in(collection, *how)).transpose()?;
-        let trees = trees_in(collection, &mut batch)?;
+        let memory = budget();
+        let trees = trees_in(collection, &mut batch, &memory)?;
+        memory.take(trees.len() * columns_bytes(collection, &batch.columns))?;
         let trees = if is_batch { trees } else { vec![one(trees)?] };
         let (highlight, round) = (batch.highlight, std::mem::take(&mut batch.round));
-        let page = page_in(&mut batch)?;
+        let page = page_in(&mut batch, &memory)?;
         let common = Search {
             cursor,
             ..common_in(*batch, VectorInput::Floats(Vec::new()), Effort::DEFAULT)?
@@ -60,13 +70,27 @@ pub(crate) fn search_in(collection: &Collection, inquiry: Inquiry) -> Result<Ask
     let target = DenseColumn::of(collection, &batch.vector_column)?;
     let queries = match (batch.vectors.take(), is_batch) {
         (Some(vector), false) => target.parse_rows(vector, 1)?,
-        (Some(vectors), true) => queries_in(target, vectors)?,
+        (Some(vectors), true) => {
+            let Parsed { input, elements } = queries_in(target, vectors)?;
+            if !batch.columns.is_empty() {
+                let count = (elements / target.kind.dim()).min(limits::QUERIES_MAX);
+                budget().take(count * columns_bytes(collection, &batch.columns))?;
+            }
+            input
+        }
         (None, false) => return Err(Error::invalid("there is no query; set `vector`")),
         (None, true) => return Err(Error::invalid("there are no queries; set `vectors`")),
     };
     let mut search = common_in(*batch, queries, target.default_effort(collection))?;
     (search.vector_column, search.cursor) = (target.column.to_owned(), cursor);
     Ok(Asked::Vectors(search, explain))
+}
+
+/// The memory that some columns take in the answer to each query, however few its hits are.
+fn columns_bytes(collection: &Collection, names: &[String]) -> usize {
+    let all = collection.spec.schema.columns().len();
+    let has_star = names.iter().any(|name| name.starts_with('*'));
+    COLUMN_BYTES * if has_star { all } else { names.len().min(all) }
 }
 
 /// Parses the options. A new one is added here.
@@ -97,7 +121,7 @@ fn common_in(
 }
 
 /// Parses the vectors of a batch.
-fn queries_in(target: DenseColumn<'_>, vectors: v1::Vectors) -> Result<VectorInput> {
+fn queries_in(target: DenseColumn<'_>, vectors: v1::Vectors) -> Result<Parsed> {
     let Parsed { input, elements } = target.parse(vectors)?;
     let dim = target.kind.dim();
     let at = target.name();
@@ -111,7 +135,7 @@ fn queries_in(target: DenseColumn<'_>, vectors: v1::Vectors) -> Result<VectorInp
         let max = limits::QUERIES_MAX;
         return Err(Error::invalid(format!("0 queries are not the 1 to {max} of one batch")));
     }
-    Ok(input)
+    Ok(Parsed { input, elements })
 }
 
 /// Parses the grouping, if any. The engine checks that the column supports it.

@@ -4,7 +4,8 @@ use vicinal_api::v1;
 use vicinal_api::v1::query::Kind;
 use vicinal_api::v1::vectors::Data;
 use vicinal_engine::{
-    Collection, FuseMethod, Reading, Rerank, Stage, StageKind, TreeExplain, TreeSearch,
+    Collection, FuseMethod, Reading, Rerank, SearchMemory, Stage, StageKind, TreeExplain,
+    TreeSearch,
 };
 use vicinal_types::{Effort, ElementType, Error, Result, limits};
 
@@ -37,6 +38,7 @@ pub(crate) fn check_stage_count(tree: &v1::Query) -> Result<()> {
 pub(super) fn trees_in(
     collection: &Collection,
     batch: &mut v1::SearchBatchRequest,
+    memory: &SearchMemory,
 ) -> Result<Vec<Stage>> {
     let (params, column) =
         (batch.params.unwrap_or_default(), std::mem::take(&mut batch.vector_column));
@@ -50,7 +52,7 @@ pub(super) fn trees_in(
             "a search has a tree or a vector with its column, not both; make the vector a stage",
         ));
     }
-    batch.queries.drain(..).map(|query| stage_in(collection, query, params)).collect()
+    batch.queries.drain(..).map(|query| stage_in(collection, query, params, memory)).collect()
 }
 
 /// Parses how a tree is explained.
@@ -80,7 +82,12 @@ pub(crate) fn reads_other_tenants(query: &v1::Query) -> bool {
 }
 
 /// Protobuf decodes at most a hundred levels, and the engine checks the limits of a tree.
-fn stage_in(collection: &Collection, query: v1::Query, params: v1::SearchParams) -> Result<Stage> {
+fn stage_in(
+    collection: &Collection,
+    query: v1::Query,
+    params: v1::SearchParams,
+    memory: &SearchMemory,
+) -> Result<Stage> {
     let v1::Query { kind, inputs, filter, depth, name, weight, radius } = query;
     let kind = match kind {
         Some(Kind::Nearest(nearest)) => one(nearest_in(collection, nearest, params)?)?,
@@ -124,10 +131,12 @@ fn stage_in(collection: &Collection, query: v1::Query, params: v1::SearchParams)
     };
     let inputs = inputs
         .into_iter()
-        .map(|input| stage_in(collection, input, params))
+        .map(|input| stage_in(collection, input, params, memory))
         .collect::<Result<_>>()?;
     let (filter, weight) = (filter.map(filter_in).transpose()?, weight.unwrap_or(1.0));
-    Ok(Stage { kind, inputs, filter, depth: depth as usize, name, weight, radius })
+    let stage = Stage { kind, inputs, filter, depth: depth as usize, name, weight, radius };
+    memory.take(stage.memory_bytes())?;
+    Ok(stage)
 }
 
 /// One dense vector, or any number of sparse ones or of lists.

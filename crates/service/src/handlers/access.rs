@@ -110,7 +110,8 @@ fn key_words(key: &Key) -> String {
 
 fn rows_words(grant: &Grant) -> String {
     let rule = grant.rows.as_ref().map(|rule| format!("rows where {}", rule.expression()));
-    rule.unwrap_or_else(|| "all rows".to_owned())
+    let history = if grant.has_history { " with their history" } else { "" };
+    rule.unwrap_or_else(|| format!("all rows{history}"))
 }
 
 impl Service {
@@ -304,7 +305,8 @@ impl Service {
         request: v1::GrantRightRequest,
     ) -> Result<v1::GrantRightResponse> {
         call.record().note_meant("role", &request.role);
-        let (role, grant) = (request.role, convert::grant_in(request.grant)?);
+        let grant = convert::grant_in(&request)?;
+        let role = request.role;
 
         let changed = Changed::Grant(role.clone(), grant.clone());
         let rows = rows_words(&grant);
@@ -338,6 +340,17 @@ impl Service {
         call.record().note_meant("role", &request.name);
         let done = (v1::DropRoleResponse {}, format!("role {}", request.name));
         self.edit(call, move |registry| registry.drop_role(&request.name).map(|()| done)).await
+    }
+
+    pub(crate) async fn end_sessions(
+        &self,
+        call: &Call,
+        _: v1::EndSessionsRequest,
+    ) -> Result<v1::EndSessionsResponse> {
+        let auth = Arc::clone(&self.auth);
+        let cancel = self.local.cancel(call, 0);
+        self.changing(call, &cancel, move |_| auth.end_sessions()).await?;
+        Ok(v1::EndSessionsResponse {})
     }
 
     pub(crate) async fn list_roles(

@@ -25,6 +25,27 @@ impl Service {
         outcome.await.map_err(write_error)
     }
 
+    /// Replaces the id of a change by the one under which the catalogue records it.
+    pub(super) async fn settle_id<Q: prost::Message>(
+        &self,
+        call: &Call,
+        kind: &str,
+        request: &mut Q,
+        options_of: fn(&mut Q) -> &mut Option<v1::WriteOptions>,
+    ) -> Result<()> {
+        let Some(mut options) = options_of(request).take() else { return Ok(()) };
+        // An id of another length is refused later, behind the check of the rights.
+        if let Ok(Some(plain)) = convert::request_id_in(Some(&options)) {
+            if self.local.engine.may_record_plain_ids() {
+                self.catch_up(call, Some(&options)).await?;
+            }
+            let bind = |plain| convert::bind_id(plain, kind, &*request);
+            options.request_id = self.local.engine.id_of_change(plain, bind).0.to_vec();
+        }
+        *options_of(request) = Some(options);
+        Ok(())
+    }
+
     /// Makes the catalogue fresh, for a change that looks a name up before it is proposed.
     pub(super) async fn catch_up(
         &self,
@@ -40,7 +61,7 @@ impl Service {
         call: &Call,
         mut request: v1::CreateCollectionRequest,
     ) -> Result<v1::CreateCollectionResponse> {
-        convert::bind_id("CreateCollection", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "CreateCollection", &mut request, |asked| &mut asked.options).await?;
         self.create_with_notes(call, request, None).await
     }
 
@@ -68,7 +89,7 @@ impl Service {
         call: &Call,
         mut request: v1::ApplyCollectionRequest,
     ) -> Result<v1::ApplyCollectionResponse> {
-        convert::bind_id("ApplyCollection", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "ApplyCollection", &mut request, |asked| &mut asked.options).await?;
         self.apply_with_notes(call, request, None).await
     }
 
@@ -154,7 +175,7 @@ impl Service {
         call: &Call,
         mut request: v1::DropCollectionRequest,
     ) -> Result<v1::DropCollectionResponse> {
-        convert::bind_id("DropCollection", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "DropCollection", &mut request, |asked| &mut asked.options).await?;
         let (database, name) = (request.database, request.collection);
         call.require(Object::Collection(&database, &name))?;
         let kept = self
@@ -173,7 +194,7 @@ impl Service {
         call: &Call,
         mut request: v1::RenameCollectionRequest,
     ) -> Result<v1::RenameCollectionResponse> {
-        convert::bind_id("RenameCollection", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "RenameCollection", &mut request, |asked| &mut asked.options).await?;
         let v1::RenameCollectionRequest { database, collection, new_name, new_database, options } =
             request;
         let new_database = if new_database.is_empty() { database.clone() } else { new_database };
@@ -196,7 +217,7 @@ impl Service {
         call: &Call,
         mut request: v1::SetAliasRequest,
     ) -> Result<v1::SetAliasResponse> {
-        convert::bind_id("SetAlias", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "SetAlias", &mut request, |asked| &mut asked.options).await?;
         let (database, alias, name) = (request.database, request.alias, request.collection);
         call.note("alias", &alias);
         // Without the right on its name, a caller could take over the alias of another.
@@ -215,7 +236,7 @@ impl Service {
         call: &Call,
         mut request: v1::DropAliasRequest,
     ) -> Result<v1::DropAliasResponse> {
-        convert::bind_id("DropAlias", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "DropAlias", &mut request, |asked| &mut asked.options).await?;
         let (database, alias) = (request.database, request.alias);
         call.require(Object::Collection(&database, &alias))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {

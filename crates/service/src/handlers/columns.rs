@@ -23,7 +23,7 @@ impl Service {
         call: &Call,
         mut request: v1::AddColumnRequest,
     ) -> Result<v1::AddColumnResponse> {
-        convert::bind_id("AddColumn", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "AddColumn", &mut request, |asked| &mut asked.options).await?;
         self.add_column_with_notes(call, request, None).await
     }
 
@@ -70,7 +70,7 @@ impl Service {
         call: &Call,
         mut request: v1::DropColumnRequest,
     ) -> Result<v1::DropColumnResponse> {
-        convert::bind_id("DropColumn", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "DropColumn", &mut request, |asked| &mut asked.options).await?;
         self.drop_column_with_notes(call, request, None).await
     }
 

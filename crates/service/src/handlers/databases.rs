@@ -14,7 +14,7 @@ impl Service {
         call: &Call,
         mut request: v1::CreateDatabaseRequest,
     ) -> Result<v1::CreateDatabaseResponse> {
-        crate::convert::bind_id("CreateDatabase", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "CreateDatabase", &mut request, |asked| &mut asked.options).await?;
         self.create_database_with_notes(call, request, None).await?;
         Ok(v1::CreateDatabaseResponse {})
     }
@@ -49,7 +49,7 @@ impl Service {
         call: &Call,
         mut request: v1::DropDatabaseRequest,
     ) -> Result<v1::DropDatabaseResponse> {
-        crate::convert::bind_id("DropDatabase", &mut request, |asked| &mut asked.options);
+        self.settle_id(call, "DropDatabase", &mut request, |asked| &mut asked.options).await?;
         let name = request.database;
         call.require(Object::Database(&name))?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {

@@ -5,9 +5,9 @@ use crate::route::Name;
 use std::ops::Deref;
 use std::sync::Arc;
 use vicinal_access::Right;
-use vicinal_engine::Collection;
+use vicinal_engine::{Collection, SearchMemory};
 use vicinal_gate::Call;
-use vicinal_types::{ErrorKind, Result, Schema};
+use vicinal_types::{Cancel, ErrorKind, Result, Schema};
 
 /// The schema of a collection as it was when a request named it.
 pub struct Declared(Arc<Collection>);
@@ -21,6 +21,11 @@ impl Deref for Declared {
 }
 
 impl Service {
+    /// A budget for what a door builds from a request, or for its answer. The gate watches its deadline.
+    pub fn door_memory(&self) -> SearchMemory {
+        self.local.engine.search_memory(Cancel::never())
+    }
+
     /// Has `read` read a request by the schema of its collection. In a cluster, only a fresh
     /// catalogue refuses the request, and a write is read by no other.
     ///

@@ -2,14 +2,16 @@
 
 use super::Service;
 use crate::convert;
+use crate::shares::Shares;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use tokio::sync::{Semaphore, TryAcquireError, watch};
+use tokio::sync::watch;
 use vicinal_api::v1;
 use vicinal_config::Config;
 use vicinal_engine::FeedCursor;
 use vicinal_gate::{Call, Tokens};
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 const WAIT_MS_MAX: u32 = 60_000;
 
@@ -22,19 +24,24 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// The same if this node lacks a replica.
 const BLIND_PAUSE: Duration = Duration::from_millis(50);
 
-/// Bounds the calls that wait, to a quarter of all requests. It is closed when the server stops.
-pub(super) struct FeedWaits(Semaphore);
+/// Bounds the calls that wait: those of one caller to a quarter of all requests.
+pub(super) struct FeedWaits {
+    shares: Shares,
+    /// Set when the server stops.
+    is_closed: AtomicBool,
+}
 
 impl FeedWaits {
     pub(super) fn new(config: &Config) -> Self {
-        Self(Semaphore::new(config.limits.max_requests.div_ceil(4)))
+        let shares = Shares::new(config.limits.max_requests.div_ceil(4));
+        Self { shares, is_closed: AtomicBool::new(false) }
     }
 }
 
 impl Service {
     /// Lets the calls answer that wait for a change, so that they hold up a shutdown for a second at most.
     pub fn end_waits(&self) {
-        self.feed_waits.0.close();
+        self.feed_waits.is_closed.store(true, Ordering::Relaxed);
     }
 
     pub(crate) async fn changes(
@@ -88,15 +95,14 @@ impl Service {
         end: Instant,
     ) -> Result<bool> {
         let left = || end.saturating_duration_since(self.local.clock.now());
-        let _permit = match self.feed_waits.0.try_acquire() {
-            _ if left().is_zero() => return Ok(false),
-            Ok(permit) => permit,
-            Err(TryAcquireError::Closed) => return Ok(false),
-            Err(TryAcquireError::NoPermits) => {
-                let reason = "a quarter of limits.max_requests wait for changes, which is the limit; ask without wait_ms";
-                return Err(Error::exhausted(reason).retry_after(Duration::from_secs(1)));
-            }
-        };
+        let is_closed = || self.feed_waits.is_closed.load(Ordering::Relaxed);
+        if left().is_zero() || is_closed() {
+            return Ok(false);
+        }
+        let _slot = self.feed_waits.shares.take(call).map_err(|_| {
+            let reason = "a quarter of limits.max_requests wait for changes, which is the limit; ask without wait_ms";
+            Error::exhausted(reason).because(Reason::Busy).retry_after(Duration::from_secs(1))
+        })?;
         let collection =
             call.granted(&self.local.engine, &request.database, &request.collection)?;
         let cursor = FeedCursor::decode(&request.cursor)?;
@@ -110,6 +116,6 @@ impl Service {
             None => BLIND_PAUSE,
         };
         let _change_or_time = tokio::time::timeout(pause.min(left()), change.changed()).await;
-        Ok(!self.feed_waits.0.is_closed())
+        Ok(!is_closed())
     }
 }

@@ -4,26 +4,15 @@ use super::Service;
 use super::snapshot_rights::is_listed;
 use crate::convert;
 use crate::route::Name;
-use std::sync::Arc;
-use tokio::sync::Semaphore;
-use vicinal_access::Object;
+use vicinal_access::{Object, Right};
 use vicinal_api::v1;
 use vicinal_engine::{Cloned, Engine, Erased, Erasure, KeptDrop, SnapshotCollection, UndoOutcome};
 use vicinal_gate::Call;
 use vicinal_snapshots::Listed;
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_types::{Cancel, Error, Reason, Result};
 
-/// Calls at once. Each keeps a thread, and some keep memory for every row that has changed.
-const CALLS_MAX: usize = 16;
-
-/// Bounds the calls.
-pub(super) struct HistoryCalls(Arc<Semaphore>);
-
-impl Default for HistoryCalls {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(CALLS_MAX)))
-    }
-}
+/// Calls of one caller at once. Each keeps a thread, and some keep memory for every row that has changed.
+pub(super) const CALLS_MAX: usize = 16;
 
 impl Service {
     pub(crate) async fn describe_history(
@@ -47,8 +36,8 @@ impl Service {
                 Ok((engine.drops(cancel)?, Vec::from_iter(histories)))
             })
             .await?;
-        let shown =
-            drops.kept.into_iter().filter(|of| of.is_of(database, None) && is_shown(&of.name));
+        let reached = drops.kept.into_iter().filter(|drop| may_reach(call, drop));
+        let shown = reached.filter(|drop| drop.is_of(database, None) && is_shown(&drop.name));
         let silent = drops
             .silent
             .iter()
@@ -78,24 +67,17 @@ impl Service {
         call: &Call,
         request: v1::CloneCollectionRequest,
     ) -> Result<v1::CloneCollectionResponse> {
-        let v1::CloneCollectionRequest {
-            database,
-            collection,
-            into,
-            at_us,
-            ago_us,
-            dropped,
-            drop_id,
-        } = request;
+        let v1::CloneCollectionRequest { database, collection, into, drop_id, .. } = request;
         let into = if into.is_empty() { collection.clone() } else { into };
         // Grants go by name, so the rows change hands.
         call.require(Object::Collection(&database, &into))?;
-        let at = convert::moment_in(at_us, ago_us, self.local.clock.unix_micros())?;
+        let at = convert::moment_in(request.at_us, request.ago_us, self.local.clock.unix_micros())?;
         let (name, mut answer) = (into.clone(), v1::CloneCollectionResponse::default());
-        call.record().facts.lock().detail =
-            Some(format!("into {}", Object::Collection(&database, &into)));
-        let Cloned { rows, positions, lacks_ttl, .. } = if dropped || drop_id > 0 {
+        call.add_detail(format_args!("into {}", Object::Collection(&database, &into)));
+        call.add_details(at.map(|at| format!("at_us {at}")));
+        let Cloned { rows, positions, lacks_ttl, .. } = if request.dropped || drop_id > 0 {
             let drop = self.find_drop(call, &database, &collection, drop_id).await?;
+            call.add_detail(format_args!("drop {}", drop.id));
             let is_of_collection = drop.columns.is_empty();
             let cloned = self
                 .lengthy(call, move |engine, cancel| engine.undrop(&drop, &name, at, cancel))
@@ -124,6 +106,7 @@ impl Service {
                 .map(|_| "the collection had no rows at that moment".to_owned()),
         );
         call.note_rows(rows);
+        call.add_details(answer.aliases.iter().map(|alias| format!("alias {alias}")));
         Ok(v1::CloneCollectionResponse {
             collection: into,
             rows,
@@ -142,8 +125,8 @@ impl Service {
             .fresh_collection(call, Name { database: &request.database, name: &request.collection })
             .await?;
         call.note_filter(request.filter.as_ref());
+        note_undo(call, &request, began)?;
         let undo = convert::undo_in(request, &collection, began)?;
-        call.record().facts.lock().detail = undo.dry_run.then(|| "dry run".to_owned());
         let UndoOutcome { restored, removed, skipped, positions } =
             self.lengthy(call, move |_, cancel| collection.undo(&undo, cancel)).await?;
         call.note_rows(restored + removed);
@@ -166,11 +149,29 @@ impl Service {
             name,
             key: key.map(convert::key_in).transpose()?,
             only_dropped: dropped,
+            spares_orphans: !call.has(Right::Admin, Object::Everything),
         };
+        call.add_details(erasure.key.iter().map(|key| format!("tenant {key}")));
+        call.add_details(dropped.then_some("only drops"));
         let asked = erasure.clone();
-        let Erased { segments, drops, objects, clones, families } =
-            self.lengthy(call, move |engine, cancel| engine.erase(&asked, cancel)).await?;
+        let erased = self.lengthy(call, move |engine, cancel| engine.erase(&asked, cancel)).await?;
+        call.add_details((erased.drops > 0).then(|| format!("drops {}", erased.drops)));
+        Ok(self.erased_out(call, &erasure, erased).await)
+    }
+
+    /// Says what an erasure has done, and where the rows may still be.
+    async fn erased_out(
+        &self,
+        call: &Call,
+        erasure: &Erasure,
+        erased: Erased,
+    ) -> v1::EraseResponse {
+        let Erased { segments, drops, spared, objects, clones, families } = erased;
         let mut answer = v1::EraseResponse { segments, drops, objects, ..Default::default() };
+        answer.warnings.extend((spared > 0).then(|| {
+            "drops of an earlier database of this name stay; an admin's erase removes them"
+                .to_owned()
+        }));
         let mut snapshots = self.snapshots.list("").await.unwrap_or_else(|error| {
             answer
                 .warnings
@@ -201,7 +202,7 @@ impl Service {
                 "{hidden} more snapshots or clones may have the rows; an admin's erase names them"
             )
         }));
-        Ok(answer)
+        answer
     }
 
     pub(crate) async fn verify_collection(
@@ -234,7 +235,8 @@ impl Service {
         name: &str,
         id: u64,
     ) -> Result<KeptDrop> {
-        let drops = self.lengthy(call, |engine, cancel| engine.drops(cancel)).await?;
+        let mut drops = self.lengthy(call, |engine, cancel| engine.drops(cancel)).await?;
+        drops.kept.retain(|drop| may_reach(call, drop));
         let find = |name: &str| {
             drops.kept.iter().find(|of| of.is_of(database, Some(name)) && [0, of.id].contains(&id))
         };
@@ -250,7 +252,7 @@ impl Service {
                 "no node that answers has this drop of `{name}`: {error}"
             )),
             None => Error::not_found(format!(
-                "no such drop of `{name}` is kept; `vicinal history` lists those that are"
+                "no such drop of `{name}` is kept; `vicinal history` lists those that are, and those of a dropped database only to an admin"
             )),
         })
     }
@@ -279,8 +281,9 @@ impl Service {
         call: &Call,
         work: impl FnOnce(&Engine, &Cancel) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let permit = Arc::clone(&self.history_calls.0).try_acquire_owned().map_err(|_| {
-            Error::exhausted(format!("{CALLS_MAX} calls of history are at work, which is the limit; try again when one has ended"))
+        let permit = self.history_calls.take(call).map_err(|held| {
+            Error::exhausted(format!("{held} calls of history are at work, which is the limit; try again when one has ended"))
+                .because(Reason::Busy)
         })?;
         let cancel = call.cancel(&self.local.clock, 0, None);
         let until = cancel.cancel().clone();
@@ -294,4 +297,22 @@ impl Service {
         call.record().facts.lock().change_outcome = None;
         outcome
     }
+}
+
+/// Grants go by name, and the name of a dropped database may have gone to somebody else.
+fn may_reach(call: &Call, drop: &KeptDrop) -> bool {
+    !drop.is_orphan || call.has(Right::Admin, Object::Everything)
+}
+
+/// Tells the audit log which writes an undo takes back. That log holds no filters.
+fn note_undo(call: &Call, request: &v1::UndoRequest, now_us: u64) -> Result<()> {
+    let key = request.key.clone().map(convert::key_in).transpose()?;
+    let since_us = convert::moment_in(request.since_us, request.ago_us, now_us)?;
+    call.add_details(request.dry_run.then_some("dry run"));
+    call.add_details(key.map(|key| format!("tenant {key}")));
+    call.add_details(request.filter.as_ref().map(|_| "with a filter"));
+    call.add_details(since_us.map(|since_us| format!("since_us {since_us}")));
+    let positions = request.positions.iter();
+    call.add_details(positions.map(|write| format!("write {}:{}", write.shard, write.index)));
+    Ok(())
 }

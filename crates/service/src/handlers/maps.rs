@@ -18,7 +18,9 @@ use vicinal_engine::{CollectionHandle, Engine};
 use vicinal_filter::{Expression, Node, Operator};
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_projection::{Picture, Point, Sample};
-use vicinal_types::{Cancel, Column, ColumnType, Error, ErrorKind, Result, Schema, VectorType};
+use vicinal_types::{
+    Cancel, Column, ColumnType, Error, ErrorKind, Reason, Result, Schema, VectorType,
+};
 
 /// The most rows of a map. Its time grows with their square, and a screen shows no more.
 const ROWS_MAX: u32 = 10_000;
@@ -79,6 +81,7 @@ impl RunningMaps {
             Error::exhausted(format!(
                 "{MAPS_MAX} maps are being drawn, which is the limit of a node; try again when one has ended"
             ))
+            .because(Reason::Busy)
             .retry_after(RETRY_AFTER)
         })
     }

@@ -14,7 +14,7 @@ use vicinal_api::v1::{self, ProfileKind};
 use vicinal_config::Config;
 use vicinal_gate::Call;
 use vicinal_observe::{Profile, Profiler};
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// The length of a profile that names none, as in Go's servers.
 const SECONDS_DEFAULT: u32 = 30;
@@ -63,7 +63,7 @@ impl Profiles {
             "another profile is being taken, and only one runs at a time; try again in {} s",
             left.as_secs() + 1
         );
-        Err(Error::exhausted(message).retry_after(left))
+        Err(Error::exhausted(message).because(Reason::Busy).retry_after(left))
     }
 
     fn kept(&self) -> Result<&Mutex<Kept>> {

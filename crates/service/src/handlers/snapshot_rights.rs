@@ -3,7 +3,7 @@
 use super::Service;
 use vicinal_access::{Object, Right};
 use vicinal_gate::Call;
-use vicinal_snapshots::{Create, Extent, LATEST, Listed, ManifestCollection, Restore};
+use vicinal_snapshots::{Create, Extent, LATEST, Listed, Manifest, ManifestCollection, Restore};
 use vicinal_types::{Error, ErrorKind, Result};
 
 /// No database can have this name.
@@ -75,7 +75,8 @@ impl Service {
     pub(super) async fn check_delete(&self, call: &Call, stored: Stored<'_>) -> Result<()> {
         let Stored { store, snapshot } = stored;
         self.check_snapshot(call, stored).await?;
-        match self.snapshots.manifest(store, snapshot).await {
+        let manifest = self.snapshots.manifest(store, snapshot).await;
+        match manifest.inspect(|manifest| note_collections(call, manifest)) {
             Ok(it) if it.access().is_some() || it.scheduled().is_some() => {
                 call.require_right(Right::Admin, Object::Everything)
             }
@@ -102,12 +103,16 @@ impl Service {
             wanted.snapshot = found?;
         }
         call.note("snapshot", &wanted.snapshot);
-        if call.has(Right::Admin, Object::Everything) {
-            return Ok(());
-        }
         let mut chosen =
             self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?.collections;
         chosen.retain(|stored| wanted.means(stored));
+        call.add_details(chosen.iter().map(|stored| {
+            let (database, name) = wanted.names(&stored.collection);
+            format!("{} into {}", object(stored), Object::Collection(&database, &name))
+        }));
+        if call.has(Right::Admin, Object::Everything) {
+            return Ok(());
+        }
         if chosen.is_empty() {
             // The error of the restore would list the snapshot's collections.
             return call.require(Object::Everything);
@@ -137,6 +142,12 @@ pub(super) fn is_listed(call: &Call, listed: &Listed) -> bool {
         }
         Listed::Damaged(..) => call.may(Object::Everything),
     }
+}
+
+/// Tells the audit log what a snapshot holds.
+pub(super) fn note_collections(call: &Call, manifest: &Manifest) {
+    call.add_details(manifest.access().map(|_| "with users"));
+    call.add_details(manifest.collections.iter().map(object));
 }
 
 fn object(stored: &ManifestCollection) -> Object<'_> {

@@ -1,7 +1,7 @@
 //! Backing up and restoring collections.
 
 use super::Service;
-use super::snapshot_rights::{Stored, is_listed};
+use super::snapshot_rights::{Stored, is_listed, note_collections};
 use crate::convert;
 use crate::local::{Answers, shutting_down};
 use std::pin::pin;
@@ -14,7 +14,7 @@ use vicinal_api::v1;
 use vicinal_gate::Call;
 use vicinal_gate::{Requirement, Tokens};
 use vicinal_observe::{Scrape, Tag};
-use vicinal_snapshots::{Job, Restore, RestoredTenant};
+use vicinal_snapshots::{Job, LATEST, Restore, RestoredTenant};
 use vicinal_transport::status::{code_of, panic_text};
 use vicinal_types::{Cancel, Error, Result};
 
@@ -26,6 +26,12 @@ const ANSWERS_WAITING_MAX: usize = 2;
 
 /// How often the schedule is asked whether a backup is due.
 const SCHEDULE_LOOK: Duration = Duration::from_millis(250);
+
+/// The users, keys and roles of a snapshot.
+struct SavedAccess {
+    snapshot: String,
+    registry: Registry,
+}
 
 impl Service {
     /// Takes backups, until the task is aborted.
@@ -77,7 +83,7 @@ impl Service {
                     reason = &mut lapsed => {
                         cancel.cancel().cancel();
                         // A job that was too far to stop reports its result.
-                        break work.await.map_err(|_| lease.note_end(reason));
+                        break work.await.map_err(|_| lease.note_end(reason.in_doubt()));
                     }
                     _ = ticks.tick() => {
                         let answer = progress(convert::progress_out(&job));
@@ -122,10 +128,11 @@ impl Service {
     ) -> Result<Answers<v1::CreateSnapshotResponse>> {
         let mut wanted = convert::create_snapshot_in(request);
         self.check_create(call, &mut wanted).await?;
-        let context = call.place();
+        let caller = call.clone();
         let work = |service: Arc<Self>, job| async move {
             let created = service.snapshots.create(wanted, job).await?;
-            context.record.facts.lock().detail = Some(format!("snapshot {}", created.manifest.id));
+            caller.note("snapshot", &created.manifest.id.to_string());
+            note_collections(&caller, &created.manifest);
             let snapshot = Some(convert::created_out(created));
             Ok(v1::CreateSnapshotResponse { snapshot, progress: None })
         };
@@ -154,14 +161,18 @@ impl Service {
         request: v1::RestoreSnapshotRequest,
     ) -> Result<Answers<v1::RestoreSnapshotResponse>> {
         let (has_access, mut wanted) = (request.access, convert::restore_snapshot_in(request)?);
+        let asked = wanted.snapshot.clone();
         self.check_restore(call, &mut wanted).await?;
-        let saved = if has_access { Some(self.saved_access(call, &wanted).await?) } else { None };
+        let saved =
+            if has_access { Some(self.saved_access(call, &wanted, &asked).await?) } else { None };
         let (snapshot, caller) = (wanted.snapshot.clone(), call.clone());
         let work = |service: Arc<Self>, job| async move {
             let collections = convert::restored_out(service.snapshots.restore(wanted, job).await?);
             // They come last, since they close an open server to this very call.
             let access = match saved {
-                Some(saved) => Some(service.restore_access(&caller, saved).await?),
+                Some(saved) => {
+                    Some(service.restore_access(&caller, saved).await.map_err(Error::in_doubt)?)
+                }
                 None => None,
             };
             let restored = Some(v1::RestoredSnapshot { collections, snapshot, access });
@@ -173,18 +184,37 @@ impl Service {
         }))
     }
 
-    /// Reads the users of a snapshot, and checks that they can be restored.
-    async fn saved_access(&self, call: &Call, wanted: &Restore) -> Result<Registry> {
+    /// Reads the users of a snapshot, and checks that they can be restored. `asked` is the snapshot as the
+    /// request names it.
+    async fn saved_access(
+        &self,
+        call: &Call,
+        wanted: &Restore,
+        asked: &str,
+    ) -> Result<SavedAccess> {
         call.require_right(Right::Admin, Object::Everything)?;
-        let manifest = self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?;
+        let mut manifest = self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?;
+        if manifest.access().is_none()
+            && let Some(earlier) =
+                self.snapshots.latest_with_access(&wanted.store, &manifest).await?
+        {
+            if asked != LATEST {
+                return Err(Error::invalid(format!(
+                    "snapshot {asked} has no users, keys or roles, but {earlier} before it has; restore that one, or `latest`"
+                )));
+            }
+            manifest = self.snapshots.manifest(&wanted.store, &earlier).await?;
+        }
         let records = manifest.access().ok_or_else(|| {
             Error::invalid(format!("snapshot {} has no users, keys or roles, which need snapshots.access; restore without them", manifest.id))
         })?;
-        let saved = Registry::read(records.iter().map(String::as_str))?;
-        Registry::clone(&*self.auth.registry()?).restore(&saved).map(|_| saved)
+        let registry = Registry::read(records.iter().map(String::as_str))?;
+        Registry::clone(&*self.auth.registry()?).restore(&registry)?;
+        Ok(SavedAccess { snapshot: manifest.id.to_string(), registry })
     }
 
-    async fn restore_access(&self, call: &Call, saved: Registry) -> Result<v1::RestoredAccess> {
+    async fn restore_access(&self, call: &Call, saved: SavedAccess) -> Result<v1::RestoredAccess> {
+        let SavedAccess { snapshot, registry: saved } = saved;
         let (auth, context) = (Arc::clone(&self.auth), call.place());
         let change = tokio::task::spawn_blocking(move || {
             let need = Requirement::OnEverything(Right::Admin);
@@ -192,10 +222,10 @@ impl Service {
         });
         let RestoredAccess { users, keys, roles, left_out } =
             change.await.map_err(|error| shutting_down().caused_by(error))??;
-        if let Some(detail) = &mut call.record().facts.lock().detail {
-            *detail += &format!(", with {users} users, {keys} keys and {roles} roles");
-        }
-        Ok(v1::RestoredAccess { users, keys, roles, left_out })
+        call.add_detail(format_args!(
+            "with {users} users, {keys} keys and {roles} roles of snapshot {snapshot}"
+        ));
+        Ok(v1::RestoredAccess { users, keys, roles, left_out, snapshot })
     }
 
     pub(crate) async fn restore_tenant(
@@ -215,10 +245,14 @@ impl Service {
             ..Default::default()
         })?;
         self.check_restore(call, &mut wanted).await?;
-        let (snapshot, key) = (wanted.snapshot.clone(), request.key);
+        let snapshot = wanted.snapshot.clone();
+        let key = request.key;
+        let caller = call.clone();
+        call.add_detail(format_args!("tenant {key:?}"));
         let work = |service: Arc<Self>, job| async move {
             let RestoredTenant { database, collection, rows, left_out } =
                 service.snapshots.restore_tenant(wanted, key, job).await?;
+            caller.note_rows(rows);
             let restored = v1::RestoredTenant { snapshot, database, collection, rows, left_out };
             Ok(v1::RestoreTenantResponse { restored: Some(restored), progress: None })
         };

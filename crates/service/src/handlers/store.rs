@@ -3,25 +3,14 @@
 use super::Service;
 use crate::convert;
 use crate::route::Name;
-use std::sync::Arc;
-use tokio::sync::Semaphore;
 use vicinal_access::Object;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Engine};
 use vicinal_gate::Call;
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_types::{Cancel, Error, Reason, Result};
 
-/// Calls that read whole packs at once. Each keeps a thread, and more would only share the store.
-const READS_MAX: usize = 8;
-
-/// Bounds the calls that read whole packs.
-pub(super) struct StoreReads(Arc<Semaphore>);
-
-impl Default for StoreReads {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(READS_MAX)))
-    }
-}
+/// Calls of one caller that read whole packs at once. Each keeps a thread, and more would only share the store.
+pub(super) const READS_MAX: usize = 8;
 
 impl Service {
     pub(crate) async fn warm_collection(
@@ -82,10 +71,11 @@ impl Service {
         call: &Call,
         work: impl FnOnce(&Engine, &Cancel) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let permit = Arc::clone(&self.store_reads.0).try_acquire_owned().map_err(|_| {
+        let permit = self.store_reads.take(call).map_err(|held| {
             Error::exhausted(format!(
-                "{READS_MAX} calls are warming or verifying packs, which is the limit; try again when one has ended"
+                "{held} calls are warming or verifying packs, which is the limit; try again when one has ended"
             ))
+            .because(Reason::Busy)
         })?;
         let work = move |engine: &Engine, cancel: &Cancel| {
             let _permit = permit;

@@ -76,16 +76,18 @@ impl Service {
         // Boxed, so that the writes of a lone server do not carry this state.
         Box::pin(async move {
             let collection = router.find_written(call, cancel, name).await?;
-            let now = match self.write_to(call, cancel, &collection, id, place, parse.clone()).await
-            {
+            let first = self.write_to(call, cancel, &collection, id, place, parse.clone()).await;
+            let error = match first {
                 Ok(outcome) => return Ok(outcome),
-                Err(error) => {
-                    router
-                        .changed(call, name, &collection, error, router.catch_up(call, cancel))
-                        .await?
-                }
+                Err(error) => error,
             };
-            self.write_to(call, cancel, &now, id, place, parse).await
+            let is_in_doubt = error.may_be_applied();
+            let keep_doubt = move |error: Error| if is_in_doubt { error.in_doubt() } else { error };
+            let now = router
+                .changed(call, name, &collection, error, router.catch_up(call, cancel))
+                .await
+                .map_err(keep_doubt)?;
+            self.write_to(call, cancel, &now, id, place, parse).await.map_err(keep_doubt)
         })
         .await
     }

@@ -2,15 +2,16 @@
 
 use super::{Answers, Local, missing_rows};
 use crate::convert;
+use crate::shares::{Shares, Slot};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Count, Export, ExportPage, ExportPlace};
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_observe::Tag;
-use vicinal_types::{Error, Result, limits};
+use vicinal_types::{Error, Reason, Result, limits};
 
 const IDLE_MAX: Duration = Duration::from_secs(limits::EXPORT_IDLE_S_MAX);
 
@@ -25,7 +26,7 @@ pub(crate) struct Flow {
 }
 
 /// Bounds the number of exports that run at once.
-pub(crate) struct RunningExports(Arc<Semaphore>);
+pub(crate) struct RunningExports(Shares);
 
 /// An export on its way to the client.
 struct Sending {
@@ -33,22 +34,22 @@ struct Sending {
     call: Call,
     cancel: CancelOnDrop,
     export: Export,
-    _permit: OwnedSemaphorePermit,
+    _permit: Slot,
 }
 
 impl Default for RunningExports {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(limits::EXPORTS_MAX)))
+        Self(Shares::new(limits::EXPORTS_MAX))
     }
 }
 
 impl RunningExports {
-    fn admit(&self) -> Result<OwnedSemaphorePermit> {
-        Arc::clone(&self.0).try_acquire_owned().map_err(|_| {
-            let max = limits::EXPORTS_MAX;
+    fn admit(&self, call: &Call) -> Result<Slot> {
+        self.0.take(call).map_err(|held| {
             Error::exhausted(format!(
-                "{max} exports are running, which is the limit; try again when one has ended"
+                "{held} exports are running, which is the limit; try again when one has ended"
             ))
+            .because(Reason::Busy)
         })
     }
 }
@@ -68,7 +69,7 @@ impl Local {
         let partial_ok = convert::partial_ok_in(options);
         let filter = request.filter.map(convert::filter_in).transpose()?;
         let missing_rows = missing_rows(&collection, options)?;
-        let permit = self.exports.admit()?;
+        let permit = self.exports.admit(call)?;
         let rows = Count { filter, partial_ok };
         let export = self.called_back(call, &cancel, |done| {
             collection.export(&rows, cancel.cancel().clone(), done);

@@ -2,8 +2,9 @@
 
 use super::{Local, concealment, missing_rows};
 use crate::convert;
+use vicinal_access::Object;
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, Count, Engine, Get, TenantPage};
+use vicinal_engine::{CollectionHandle, Count, Engine, FeedVersions, Get, TenantPage};
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_types::{Cancel, Result};
 
@@ -100,7 +101,10 @@ impl Local {
         collection: CollectionHandle,
         request: v1::ChangesRequest,
     ) -> Result<v1::ChangesResponse> {
-        let asked = convert::changes_in(request, &collection, self.message_bytes)?;
+        let object = Object::Collection(&collection.database, &collection.spec.name);
+        let has_history = call.principal().has_history(object);
+        let versions = if has_history { FeedVersions::All } else { FeedVersions::Live };
+        let asked = convert::changes_in(request, &collection, versions, self.message_bytes)?;
         let page = self.called_back(call, &cancel, |done| {
             collection.changes(asked, cancel.cancel().clone(), done)
         });

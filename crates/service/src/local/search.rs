@@ -28,7 +28,9 @@ impl Local {
             self.cache.is_some() && inquiry.batch.params.is_some_and(|params| params.allow_cached);
         let (request, is_explained) =
             (is_allowed.then(|| CacheKey::request(&inquiry.batch)), inquiry.explain.is_some());
-        let asked = convert::search_in(&collection, inquiry)?;
+        let asked = convert::search_in(&collection, inquiry, || {
+            collection.search_memory(cancel.cancel().clone())
+        })?;
         let cached = self.cached(&collection, &asked, request)?;
         if let Some(mut answer) =
             cached.as_ref().filter(|_| !is_explained).and_then(|(cache, key)| cache.get(key))

@@ -6,7 +6,7 @@ use super::balance::Offer;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vicinal_engine::ShardRoute;
-use vicinal_types::{Error, ErrorKind, NodeId, ShardId};
+use vicinal_types::{Error, ErrorFacts, ErrorKind, NodeId, ShardId};
 
 /// The pause between two rounds. Without it, replicas that fail at once would be asked in a loop.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -40,9 +40,7 @@ pub(super) struct Failure {
     pub(super) setback: Setback,
     pub(super) kind: ErrorKind,
     pub(super) reason: String,
-    pub(super) retry_hint: Option<Duration>,
-    /// Set if it has refused a cursor.
-    pub(super) earliest_micros: Option<u64>,
+    pub(super) facts: ErrorFacts,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,8 +83,7 @@ impl Failure {
             setback: Setback::Unreached,
             kind: ErrorKind::Unavailable,
             reason,
-            retry_hint: None,
-            earliest_micros: None,
+            facts: ErrorFacts::default(),
         }
     }
 
@@ -112,13 +109,7 @@ impl Failure {
             | ErrorKind::Denied => return Err(error),
         };
         let reason = format!("node {node} says: {}", error.message());
-        Ok(Self {
-            setback,
-            kind: error.kind(),
-            reason,
-            retry_hint: error.retry_hint(),
-            earliest_micros,
-        })
+        Ok(Self { setback, kind: error.kind(), reason, facts: error.facts() })
     }
 }
 

@@ -7,7 +7,7 @@ use vicinal_api::v1;
 use vicinal_engine::CollectionHandle;
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_multiplex::Multiplexed;
-use vicinal_types::{NodeId, Result};
+use vicinal_types::{Cancel, NodeId, Result};
 
 /// Has all parts of a collection answer a request, and gives at least one answer.
 pub(crate) type Ask<'a, Q> = dyn Fn(Q) -> Boxed<'a, Result<Vec<<Q as Read>::Answer>>> + Sync + 'a;
@@ -39,6 +39,7 @@ pub(crate) trait Read: Clone + Send + Sync + 'static {
         self,
         collection: &'a CollectionHandle,
         ask: &'a Ask<'a, Self>,
+        cancel: &'a Cancel,
     ) -> Boxed<'a, Result<Self::Answer>>;
 
     /// The parts of an answer that routing fills in.
@@ -73,6 +74,9 @@ pub(crate) struct Routing<'a> {
     pub(super) name: &'a str,
     pub(super) options: Option<&'a v1::ReadOptions>,
     pub(super) filter: Option<&'a v1::Filter>,
+    /// The facets of a search, and the keys of its order.
+    pub(super) facets: &'a [v1::Facet],
+    pub(super) order: &'a [v1::Filter],
     /// Only the shards of these ids are needed.
     pub(super) ids: Option<&'a v1::Ids>,
     /// The tenant of those ids.

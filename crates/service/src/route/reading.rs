@@ -87,7 +87,10 @@ impl<'a> Reading<'a> {
         let mut answer = match self.gather(&request, Extent::Whole).await?.pop() {
             Some(whole) => whole,
             None => {
-                request.merge(self.collection, &|request| Box::pin(self.parts(request))).await?
+                let cancel = self.job.cancel.cancel();
+                request
+                    .merge(self.collection, &|request| Box::pin(self.parts(request)), cancel)
+                    .await?
             }
         };
         let (tally, gaps) = (std::mem::take(&mut *self.tally.lock()), self.gaps()?);

@@ -10,7 +10,7 @@ use tonic::Request;
 use vicinal_api::v1;
 use vicinal_engine::CollectionHandle;
 use vicinal_gate::{Call, CancelOnDrop};
-use vicinal_types::{Error, Result};
+use vicinal_types::{Cancel, Error, Result};
 
 /// The routing of a request that names a collection, with these further fields.
 macro_rules! routing {
@@ -51,6 +51,7 @@ macro_rules! read {
                 self,
                 collection: &'a CollectionHandle,
                 ask: &'a Ask<'a, Self>,
+                _: &'a Cancel,
             ) -> Boxed<'a, Result<$answer>> {
                 Box::pin(async move {
                     let answers = ask(self.clone()).await?;
@@ -82,6 +83,8 @@ impl Read for Inquiry {
             options,
             filter,
             trees: &batch.queries,
+            facets: &batch.facets,
+            order: &batch.order_by,
             is_paged: cursor.is_some(),
             ..routing!(batch, Search)
         }
@@ -105,8 +108,9 @@ impl Read for Inquiry {
         self,
         collection: &'a CollectionHandle,
         ask: &'a Ask<'a, Self>,
+        cancel: &'a Cancel,
     ) -> Boxed<'a, Result<Found>> {
-        Box::pin(merge::search(collection, self, ask))
+        Box::pin(merge::search(collection, self, ask, cancel))
     }
 
     fn fields(Found { batch, plan, .. }: &mut Found) -> Fields<'_> {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Engine, ShardRoute};
-use vicinal_types::{Error, ErrorKind, NodeId, ShardId};
+use vicinal_types::{Error, ErrorFacts, ErrorKind, NodeId, ShardId};
 
 /// Shards that an error describes. Its message has limited room.
 const SHARDS_NAMED_MAX: usize = 3;
@@ -24,9 +24,8 @@ pub(super) struct Tally {
 pub(super) struct Gap {
     route: ShardRoute,
     kind: ErrorKind,
-    retry_hint: Option<Duration>,
+    facts: ErrorFacts,
     line: String,
-    earliest_micros: Option<u64>,
 }
 
 /// Marks an answer of this node's replicas.
@@ -160,16 +159,10 @@ impl Gap {
         };
         line += &named(&route.away, "away:");
         line += &named(&route.nodes, "its live replicas:");
-        let earliest_micros = failure.and_then(|failure| failure.earliest_micros);
-        earliest_micros.inspect(|_| reason.clone_into(&mut line));
+        let facts = failure.map(|failure| failure.facts).unwrap_or_default();
+        facts.earliest_micros.inspect(|_| reason.clone_into(&mut line));
         let kind = failure.map_or(ErrorKind::Unavailable, |failure| failure.kind);
-        Self {
-            route,
-            kind,
-            retry_hint: failure.and_then(|failure| failure.retry_hint),
-            line,
-            earliest_micros,
-        }
+        Self { route, kind, facts, line }
     }
 }
 
@@ -182,14 +175,7 @@ pub(super) fn refusal(collection: &CollectionHandle, gaps: &[Gap]) -> Error {
         more => format!("; {more} more shards are missing"),
     };
     let message = format!("collection `{name}` cannot be read: {lines}{more}");
-    let error = gaps[0]
-        .earliest_micros
-        .into_iter()
-        .fold(Error::new(gaps[0].kind, message), Error::reaching_back_to);
-    match gaps[0].retry_hint {
-        Some(wait) => error.retry_after(wait),
-        None => error,
-    }
+    Error::new(gaps[0].kind, message).with_facts(gaps[0].facts)
 }
 
 /// How long a new search would wait on this node.

@@ -73,7 +73,7 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 pub const VERSION: u16 = 1;
 
 /// The highest feature level that this node can apply. The catalogue decides which may be written.
-pub const FEATURE_LEVEL: u32 = 16;
+pub const FEATURE_LEVEL: u32 = 17;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
@@ -94,6 +94,7 @@ const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [
     [0, 23, 0],
     [0, 26, 0],
     [0, 30, 0],
+    [0, 36, 0],
 ];
 
 const FORMAT: Range<usize> = 0..2;

@@ -18,11 +18,11 @@ use freezes::WantedFreeze;
 use parking_lot::{Mutex, RwLock};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use vicinal_segment::{Recipe, View};
 use vicinal_storage::Disk;
 use vicinal_types::{
-    Cancel, Clock, CollectionId, ColumnId, GroupId, IndexSpec, SegmentId, VectorType,
+    Cancel, Clock, CollectionId, ColumnId, Error, GroupId, IndexSpec, Result, SegmentId, VectorType,
 };
 
 /// The state that the parts of a shard share.
@@ -158,5 +158,15 @@ impl Base {
     pub(crate) fn digest(&self, segment: SegmentId) -> Option<u64> {
         let state = self.state.read();
         state.sealed[state.sealed_at(segment)?].digest
+    }
+
+    /// Checks that a view has all rows of the slots that the shard has after so many splits.
+    pub(crate) fn check_all_rows(&self, view: &View, splits: u32) -> Result<()> {
+        view.check_whole()?;
+        if view.splits != splits {
+            let reason = format!("shard {} is ending a split on this node; retry", self.group);
+            return Err(Error::unavailable(reason).retry_after(Duration::from_millis(10)));
+        }
+        Ok(())
     }
 }

@@ -23,19 +23,34 @@ impl Snapshots {
                 Some(name) => (all.pop(), format!("a collection `{name}`")),
                 None => (self.newest_whole(&all)?, "all databases".to_owned()),
             };
-            let id = &newest.ok_or_else(|| {
+            let newest = newest.ok_or_else(|| {
                 Error::not_found(format!("the store has no snapshot of {what}; `vicinal snapshot list` shows those there are"))
-            })?.id;
-            for of in &listed {
-                if let Listed::Damaged(later, reason) = of
-                    && later > id
-                {
-                    return Err(Error::invalid(format!(
-                        "{reason}; name {id} to restore the one before it"
-                    )));
-                }
-            }
-            Ok(id.to_string())
+            })?;
+            undoubted(newest, &listed)
+        })
+    }
+
+    /// The newest snapshot with users among a snapshot and those that its cluster took before. A
+    /// manager's snapshot has none.
+    ///
+    /// # Errors
+    /// Those of the store, and `Invalid` if a damaged snapshot may have newer users.
+    pub fn latest_with_access<'a>(
+        &'a self,
+        store: &'a str,
+        last: &'a Manifest,
+    ) -> Work<'a, Option<String>> {
+        Box::pin(async move {
+            let listed = self.list(store).await?;
+            let cluster = |manifest: &Manifest| Some(manifest.whole.as_ref()?.cluster.clone());
+            let is_candidate = |other: &&Manifest| {
+                other.access().is_some()
+                    && other.created_us <= last.created_us
+                    && (last.whole.is_none() || cluster(other) == cluster(last))
+            };
+            let candidates = listed.iter().filter_map(Listed::manifest).filter(is_candidate);
+            let newest = candidates.max_by_key(|manifest| manifest.created_us);
+            newest.map(|manifest| undoubted(manifest, &listed)).transpose()
         })
     }
 
@@ -67,4 +82,19 @@ impl Snapshots {
         }
         Ok(Some(found))
     }
+}
+
+/// The id of a snapshot, unless a later one is damaged.
+fn undoubted(manifest: &Manifest, listed: &[Listed]) -> Result<String> {
+    let id = &manifest.id;
+    for other in listed {
+        if let Listed::Damaged(later, reason) = other
+            && later > id
+        {
+            return Err(Error::invalid(format!(
+                "{reason}; name {id} to restore the one before it"
+            )));
+        }
+    }
+    Ok(id.to_string())
 }

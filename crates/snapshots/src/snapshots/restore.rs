@@ -29,7 +29,7 @@ pub struct Restore {
 
 impl Restore {
     /// The database and the name that a collection gets.
-    pub(super) fn names(&self, of: &SnapshotCollection) -> (String, String) {
+    pub fn names(&self, of: &SnapshotCollection) -> (String, String) {
         let RestoreAs { database, collection } = self.to.clone();
         (
             database.unwrap_or_else(|| of.database.clone()),
@@ -95,10 +95,11 @@ impl Snapshots {
                 staged.push((of, staging));
             }
             blocking(move || whole.map_or(Ok(()), |whole| restore_databases(&engine, whole)))
-                .await?;
+                .await
+                .map_err(Error::in_doubt)?;
             for (of, staging) in staged {
                 let collection = self.bring(&store, of, staging, &wanted, &job);
-                restored.push(collection.await?);
+                restored.push(collection.await.map_err(Error::in_doubt)?);
             }
             Ok(restored)
         })

@@ -51,7 +51,7 @@ impl Snapshots {
                 job.expect(1, named(&of.files, &name)?.bytes);
             }
             for step in steps {
-                rows += take_step(&store, &of.files, step, &job).await?;
+                rows += take_step(&store, &of.files, step, &job).await.map_err(Error::in_doubt)?;
             }
             if rows == 0 {
                 return Err(absent());

@@ -3,23 +3,45 @@
 use super::syntax::{Body, Item, Sign};
 use super::{Condition, QueryError, QueryWord, Reading, Rules};
 use crate::analyser::Spelling;
+use crate::lexicon::Synonyms;
 use crate::pattern::{Leeway, Pattern, edits_of};
 use crate::phrase::Phrase;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 use vicinal_types::limits::PHRASE_SLOP_MAX;
 
 /// What a typo or a completion counts, and what a synonym does, if some row has the typed word itself.
 const GUESS_SHARE: f64 = 0.25;
 const SYNONYM_SHARE: f64 = 0.75;
 
+/// The bytes of the keys of words with synonyms, counted at each use. They are shared, but each use is compared,
+/// and this keeps the reading of a query to some tens of milliseconds.
+pub(super) const EXPANDED_BYTES_MAX: usize = 64 << 20;
+
+/// Writing a synonym into a new key takes as long as comparing so many bytes for each of its words.
+const SYNONYM_WORD_BYTES: usize = 128;
+
 pub(super) struct Builder<'a> {
     rules: &'a Rules<'a>,
     text: &'a str,
-    pub(super) words: BTreeMap<String, QueryWord>,
-    pub(super) patterns: BTreeMap<String, Pattern>,
-    pub(super) typed: BTreeMap<String, (String, f64)>,
+    pub(super) words: BTreeMap<Arc<str>, QueryWord>,
+    pub(super) patterns: BTreeMap<Arc<str>, Pattern>,
+    pub(super) typed: BTreeMap<Arc<str>, (Arc<str>, f64)>,
     pub(super) marks: Vec<Condition>,
+    /// The keys of the words with synonyms so far.
+    expanded: BTreeMap<Expansion, Arc<str>>,
+    expanded_bytes: usize,
+}
+
+/// All that the key of a word with synonyms depends on.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Expansion {
+    /// The numbers of the terms that it is a part of.
+    terms: Vec<usize>,
+    spellings: Vec<Spelling>,
+    leeway: Leeway,
+    joined: BTreeSet<Arc<Phrase>>,
 }
 
 /// What an item takes over from those around it.
@@ -42,7 +64,7 @@ pub(super) struct Clause {
 }
 
 /// A word of the query's text.
-struct Token {
+struct Token<'a> {
     spellings: Vec<Spelling>,
     position: u32,
     /// If it is a whole name: its parts.
@@ -50,9 +72,17 @@ struct Token {
     is_extra: bool,
     leeway: Leeway,
     is_stop_word: bool,
-    synonyms: BTreeSet<Phrase>,
+    synonyms: Vec<&'a Synonyms>,
     /// What it makes with its neighbours.
-    joined: BTreeSet<Phrase>,
+    joined: BTreeSet<Arc<Phrase>>,
+}
+
+impl<'a> Token<'a> {
+    fn add_synonyms(&mut self, more: &'a Synonyms) {
+        if let Err(at) = self.synonyms.binary_search_by_key(&more.number, |known| known.number) {
+            self.synonyms.insert(at, more);
+        }
+    }
 }
 
 impl Clause {
@@ -72,7 +102,16 @@ impl Clause {
 impl<'a> Builder<'a> {
     pub(super) fn new(rules: &'a Rules<'a>, text: &'a str) -> Self {
         let (words, patterns, typed, marks) = Default::default();
-        Self { rules, text, words, patterns, typed, marks }
+        Self {
+            rules,
+            text,
+            words,
+            patterns,
+            typed,
+            marks,
+            expanded: BTreeMap::new(),
+            expanded_bytes: 0,
+        }
     }
 
     pub(super) fn clause(&mut self, items: &[Item], outer: How) -> Result<Clause, QueryError> {
@@ -86,7 +125,7 @@ impl<'a> Builder<'a> {
             }
             let (whole, units) = match body {
                 Body::Words(bytes) if *sign == Sign::None => {
-                    self.add_words(bytes, how, &mut clause);
+                    self.add_words(bytes, how, &mut clause)?;
                     continue;
                 }
                 Body::Quoted(_, slop) if *slop > PHRASE_SLOP_MAX => {
@@ -135,12 +174,20 @@ impl<'a> Builder<'a> {
         Ok(Some(Condition::All(all, none)))
     }
 
-    fn add_words(&mut self, bytes: &Range<usize>, how: How, clause: &mut Clause) {
+    fn add_words(
+        &mut self,
+        bytes: &Range<usize>,
+        how: How,
+        clause: &mut Clause,
+    ) -> Result<(), QueryError> {
         let mut tokens = self.tokens(bytes, how.reading);
         self.look_up(&mut tokens);
         self.join_neighbours(&mut tokens);
         for token in &tokens {
             let key = self.key_of(token, how, how.column.is_some());
+            if self.expanded_bytes > EXPANDED_BYTES_MAX {
+                return Err(QueryError::Synonyms);
+            }
             let word = match how.column {
                 // Only the keys of phrases are known without a score.
                 None if how.is_scored => Condition::Word(key),
@@ -153,6 +200,7 @@ impl<'a> Builder<'a> {
                 add_unit(&mut clause.units, word, token.parts);
             }
         }
+        Ok(())
     }
 
     /// Some words in their order, and their units.
@@ -184,7 +232,7 @@ impl<'a> Builder<'a> {
         (phrase, units)
     }
 
-    fn tokens(&self, bytes: &Range<usize>, reading: Reading) -> Vec<Token> {
+    fn tokens(&self, bytes: &Range<usize>, reading: Reading) -> Vec<Token<'a>> {
         let (text, mut tokens) = (&self.text[bytes.clone()], Vec::new());
         self.rules.analyser.each_word(text, &mut |word| {
             let after = &text[word.bytes.end..];
@@ -201,7 +249,7 @@ impl<'a> Builder<'a> {
                 is_extra: word.is_extra,
                 leeway: Leeway { is_prefix, has_typos: reading.has_typos },
                 is_stop_word: false,
-                synonyms: BTreeSet::new(),
+                synonyms: Vec::new(),
                 joined: BTreeSet::new(),
             });
         });
@@ -209,22 +257,23 @@ impl<'a> Builder<'a> {
     }
 
     /// Finds the stop words and the synonyms. Each word of a term gets all synonyms of that term.
-    fn look_up(&self, tokens: &mut [Token]) {
+    fn look_up(&self, tokens: &mut [Token<'a>]) {
         let Some(lexicon) = self.rules.lexicon else { return };
         let main = Vec::from_iter((0..tokens.len()).filter(|at| !tokens[*at].is_extra));
-        let words = Vec::from_iter(main.iter().map(|at| tokens[*at].spellings[0].text.clone()));
+        let words =
+            Vec::from_iter(main.iter().map(|at| Arc::<str>::from(&*tokens[*at].spellings[0].text)));
         for first in 0..main.len() {
             for (count, synonyms) in lexicon.synonyms(&words[first..]) {
-                main[first..first + count]
-                    .iter()
-                    .for_each(|at| tokens[*at].synonyms.extend(synonyms.iter().cloned()));
+                main[first..first + count].iter().for_each(|at| tokens[*at].add_synonyms(synonyms));
             }
         }
         let mut parts_left = 0_usize;
         for token in tokens.iter_mut().rev() {
-            for other in token.spellings.iter().skip(usize::from(token.parts == 0)) {
-                let own = lexicon.synonyms(std::slice::from_ref(&other.text));
-                token.synonyms.extend(own.flat_map(|(_, synonyms)| synonyms).cloned());
+            for at in usize::from(token.parts == 0)..token.spellings.len() {
+                let other = [Arc::<str>::from(&*token.spellings[at].text)];
+                for (_, synonyms) in lexicon.synonyms(&other) {
+                    token.add_synonyms(synonyms);
+                }
             }
             let is_alone = parts_left == 0 && !token.is_extra && !token.leeway.is_prefix;
             parts_left = token.parts.max(parts_left.saturating_sub(1));
@@ -236,8 +285,8 @@ impl<'a> Builder<'a> {
     }
 
     /// A space too many is one edit.
-    fn join_neighbours(&self, tokens: &mut [Token]) {
-        let may_join = |token: &Token| {
+    fn join_neighbours(&self, tokens: &mut [Token<'_>]) {
+        let may_join = |token: &Token<'_>| {
             token.leeway.has_typos
                 && !token.is_extra
                 && token.spellings[0].folded.chars().all(char::is_alphabetic)
@@ -250,19 +299,25 @@ impl<'a> Builder<'a> {
             let joined =
                 String::from_iter(both.iter().map(|token| token.spellings[0].folded.as_str()));
             if edits_of(&joined) > 0 {
-                let word = Phrase::new(vec![(self.rules.analyser.normal(&joined).into_owned(), 0)]);
+                let word =
+                    Arc::new(Phrase::new(vec![(self.rules.analyser.normal(&joined).into(), 0)]));
                 both.iter_mut().for_each(|token| _ = token.joined.insert(word.clone()));
             }
         }
     }
 
     /// The key of a word, which is noted with its pattern and counted.
-    fn key_of(&mut self, token: &Token, how: How, is_in_phrase: bool) -> String {
+    fn key_of(&mut self, token: &Token<'_>, how: How, is_in_phrase: bool) -> Arc<str> {
         let analyser = &self.rules.analyser;
-        let others = BTreeSet::from_iter(token.synonyms.union(&token.joined).cloned());
-        let pattern = Pattern::of(analyser, &token.spellings, token.leeway, &others);
-        let is_loose = pattern.as_ref().is_some_and(Pattern::is_loose);
-        let key = self.note(pattern, token, is_in_phrase);
+        let mut is_loose = true;
+        let key = if token.synonyms.is_empty() {
+            let pattern =
+                Pattern::of(analyser, &token.spellings, token.leeway, token.joined.clone());
+            is_loose = pattern.as_ref().is_some_and(Pattern::is_loose);
+            self.note(pattern, token, is_in_phrase)
+        } else {
+            self.note_with_synonyms(token, is_in_phrase)
+        };
         if !how.is_scored {
             return key;
         }
@@ -270,7 +325,7 @@ impl<'a> Builder<'a> {
         (known.count, known.is_extra) = (known.count + 1, known.is_extra && token.is_extra);
         if is_loose && !analyser.is_first() {
             let strict =
-                Pattern::of(analyser, &token.spellings, Leeway::default(), &BTreeSet::new());
+                Pattern::of(analyser, &token.spellings, Leeway::default(), BTreeSet::new());
             let typed = self.note(strict, token, false);
             self.words.entry(typed.clone()).or_insert(QueryWord { count: 0, is_extra: true });
             let share = if token.synonyms.is_empty() { GUESS_SHARE } else { SYNONYM_SHARE };
@@ -279,9 +334,38 @@ impl<'a> Builder<'a> {
         key
     }
 
-    fn note(&mut self, pattern: Option<Pattern>, token: &Token, is_in_phrase: bool) -> String {
-        let Some(pattern) = pattern else { return token.spellings[0].text.clone() };
-        let key = pattern.key();
+    /// A word that comes again shares the key and the pattern of its first use.
+    fn note_with_synonyms(&mut self, token: &Token<'_>, is_in_phrase: bool) -> Arc<str> {
+        let expansion = Expansion {
+            terms: token.synonyms.iter().map(|synonyms| synonyms.number).collect(),
+            spellings: token.spellings.clone(),
+            leeway: token.leeway,
+            joined: token.joined.clone(),
+        };
+        if let Some(key) = self.expanded.get(&expansion) {
+            self.expanded_bytes += key.len();
+            self.patterns.get_mut(key).expect("its first use has noted it").is_in_phrase |=
+                is_in_phrase;
+            return Arc::clone(key);
+        }
+        let synonyms = || token.synonyms.iter().flat_map(|synonyms| synonyms.phrases());
+        let word_count: usize = synonyms().map(|phrase| phrase.words.len()).sum();
+        let others = synonyms().chain(&token.joined).cloned().collect();
+        let pattern = Pattern::of(&self.rules.analyser, &token.spellings, token.leeway, others);
+        let key = self.note(pattern, token, is_in_phrase);
+        self.expanded_bytes += key.len() + SYNONYM_WORD_BYTES * word_count;
+        self.expanded.insert(expansion, Arc::clone(&key));
+        key
+    }
+
+    fn note(
+        &mut self,
+        pattern: Option<Pattern>,
+        token: &Token<'_>,
+        is_in_phrase: bool,
+    ) -> Arc<str> {
+        let Some(pattern) = pattern else { return token.spellings[0].text.as_str().into() };
+        let key = Arc::<str>::from(pattern.key());
         self.patterns.entry(key.clone()).or_insert(pattern).is_in_phrase |= is_in_phrase;
         key
     }

@@ -92,7 +92,7 @@ impl Query {
         let (mut words, mut phrases) = (BTreeSet::new(), Vec::new());
         for mark in &self.marks {
             match mark {
-                Condition::Word(key) => _ = words.insert(key.as_str()),
+                Condition::Word(key) => _ = words.insert(&**key),
                 Condition::Phrase(phrase) if !self.has_positions || !phrase.has_order() => {
                     words.extend(phrase.keys())
                 }
@@ -105,7 +105,7 @@ impl Query {
         let keys = words.iter().copied().chain(phrases.iter().flat_map(|phrase| phrase.keys()));
         let of_patterns =
             keys.filter_map(|key| self.patterns.get(key)).flat_map(|of| &of.forms().phrases);
-        let of_patterns = BTreeSet::from_iter(of_patterns);
+        let of_patterns = BTreeSet::from_iter(of_patterns.map(|phrase| &**phrase));
         phrases.extend(of_patterns);
         (words, phrases)
     }

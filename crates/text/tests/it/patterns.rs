@@ -178,7 +178,7 @@ fn stars_take_no_text_past_a_limit_and_typos_have_their_own() {
 #[test]
 fn what_cursors_hash_of_a_query_stays_the_same() {
     assert_eq!(
-        format!("{:?}", read(Analyser { version: 1, ..Analyser::default() }, "s", "+a").unwrap()),
+        read(Analyser { version: 1, ..Analyser::default() }, "s", "+a").unwrap().fingerprint(),
         "Query { analyser: Analyser { language: Language(None), split: Words, accents: Fold }, \
          words: {\"a\": QueryWord { count: 1, is_extra: false }}, \
          required: {Phrase { words: [(\"a\", 0)], slop: 0 }}, excluded: {} }"

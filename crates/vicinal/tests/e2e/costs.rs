@@ -8,6 +8,8 @@ mod lateness;
 mod neighbour;
 mod nesting;
 mod patterns;
+mod products;
+mod sample;
 mod strangers;
 
 use crate::process::{Server, Setup, Starting, until};
@@ -33,13 +35,18 @@ struct Small {
 
 impl Small {
     fn start() -> Self {
-        let folder = TempDir::new().expect("a folder");
-        let setup = Setup::new(folder.path()).with("MEMORY__LIMIT_BYTES", 512 << 20);
-        let setup = setup.with("MCP__ENABLED", true).with("MCP__WRITES", true);
-        let server = Starting::new(limited(&setup.command())).up().expect("it starts");
-        let small = Self { server, setup, _folder: folder };
+        let small = Self::empty(|setup| setup);
         small.declare();
         small
+    }
+
+    /// One without a collection, whose settings `change` adds to.
+    fn empty(change: impl FnOnce(Setup) -> Setup) -> Self {
+        let folder = TempDir::new().expect("a folder");
+        let setup = Setup::new(folder.path()).with("MEMORY__LIMIT_BYTES", 512 << 20);
+        let setup = change(setup).with("MCP__ENABLED", true).with("MCP__WRITES", true);
+        let server = Starting::new(limited(&setup.command())).up().expect("it starts");
+        Self { server, setup, _folder: folder }
     }
 
     /// Makes the collection, unless it is there.

@@ -5,6 +5,7 @@
 //! one.
 
 mod answers;
+mod cursors;
 mod documents;
 mod far;
 mod graphs;
@@ -15,6 +16,7 @@ mod notes;
 mod past;
 mod paths;
 mod ranking;
+mod retries;
 mod stand_ins;
 mod tenants;
 mod words;

@@ -191,6 +191,7 @@ impl Engine {
         first_answers(&self.handle_of(&live).replicas()?, opened).map(drop).map_err(|error| {
             let name = &live.info.spec.name;
             Error::unavailable(format!("`{name}` was created, but does not answer yet; if that stays so, drop it and try again: {error}"))
+                .in_doubt()
         })
     }
 

@@ -10,7 +10,7 @@ use crate::catalogue::{CatalogueCommand, database_name};
 use crate::engine::Engine;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use vicinal_types::{Cancel, CollectionId, Error, NodeId, RequestId, Result, SlotRange};
+use vicinal_types::{Cancel, CollectionId, Error, NodeId, Reason, RequestId, Result, SlotRange};
 
 /// A drop waits so long for its rows to be sealed, and as long again for what is in files without that.
 const KEEPING_MAX: Duration = Duration::from_secs(10);
@@ -44,6 +44,8 @@ pub struct KeptDrop {
     pub database: String,
     /// The same for the name.
     pub name: String,
+    /// Whether that database was dropped too. A later one of its name may belong to somebody else.
+    pub is_orphan: bool,
     /// The dropped columns. None if the collection was dropped.
     pub columns: Vec<String>,
     /// Its live rows.
@@ -75,13 +77,14 @@ impl KeptDrop {
             group: of.group,
             slots: of.slots,
         };
-        let Dropping { id, micros, collection, family, database, name, columns } =
+        let Dropping { id, micros, collection, family, database, name, columns, .. } =
             copies[0].1.drop.clone();
         Self {
             id,
             micros,
             database,
             name,
+            is_orphan: false,
             collection,
             family,
             columns: columns.into_iter().map(|(_, name)| name).collect(),
@@ -119,8 +122,14 @@ impl Engine {
             }) {
                 continue;
             }
+            let database_id = copies.iter().find_map(|(_, copy)| copy.drop.database_id);
             let mut drop = KeptDrop::new(copies, self.node_id());
             let later = drops.kept.iter().find(|of| of.collection == drop.collection);
+            drop.is_orphan = match later {
+                _ if live.is_some() => false,
+                Some(later) => later.is_orphan,
+                None => !names.has_database(&drop.database, database_id),
+            };
             let today = live
                 .map(|of| (&of.database, &of.spec.name))
                 .or(later.map(|of| (&of.database, &of.name)));
@@ -171,6 +180,7 @@ impl Engine {
                 collection: handle.id,
                 family: handle.live()?.entry.family(handle.id),
                 database: handle.database.clone(),
+                database_id: Some(handle.live()?.database),
                 name: handle.spec.name.clone(),
                 columns: columns.clone(),
             };
@@ -213,7 +223,8 @@ impl Engine {
         let (room, branches) = (self.background().disk_room(), self.branches());
         self.check_history()?;
         if !room.has_room_for_past(0) {
-            return Err(Error::exhausted("the disk is nearly full, and writes need the room"));
+            return Err(Error::exhausted("the disk is nearly full, and writes need the room")
+                .because(Reason::DiskFull));
         }
         let dir = branches.dropped_dir(drop.id, of.group);
         // An earlier ask is at work, or its answer was lost.

@@ -5,7 +5,7 @@
 
 use super::asking::{PAUSE_MAX, first_answers};
 use super::asks::{Ask, Erasing};
-use super::drops::Drops;
+use super::drops::{Drops, KeptDrop};
 use crate::catalogue::{CatalogueCommand, database_name};
 use crate::cluster::names_of;
 use crate::engine::Engine;
@@ -39,6 +39,8 @@ pub struct Erasure {
     pub key: Option<TenantKey>,
     /// Whether a collection that exists is left alone. The name may then be unknown.
     pub only_dropped: bool,
+    /// Whether the drops of a database that was dropped are left alone.
+    pub spares_orphans: bool,
 }
 
 /// What an erasure has done.
@@ -48,6 +50,8 @@ pub struct Erased {
     pub segments: u64,
     /// Drops that are gone.
     pub drops: u64,
+    /// Drops of that name that were left alone as orphans.
+    pub spared: usize,
     /// Objects that were removed from the store.
     pub objects: u64,
     /// The database and the name of each clone or original that may still have the rows.
@@ -63,9 +67,13 @@ impl Engine {
     /// `NotFound` for the name, `Unavailable` naming a node that is away or fails, `Exhausted` if a segment
     /// or the log cannot be written anew for lack of room. The call can be repeated.
     pub fn erase(&self, erasure: &Erasure, cancel: &Cancel) -> Result<Erased> {
-        let Erasure { database, name, key, only_dropped } = erasure;
-        let Drops { kept, mut silent } = self.drops(cancel)?;
+        let Erasure { database, name, key, only_dropped, spares_orphans } = erasure;
+        let Drops { mut kept, mut silent } = self.drops(cancel)?;
         silent.pop().map_or(Ok(()), |(node, error)| Err(failed_on(node, &error)))?;
+        let is_spared = |drop: &mut KeptDrop| {
+            *spares_orphans && drop.is_orphan && drop.is_of(database, Some(name))
+        };
+        let spared = kept.extract_if(.., is_spared).count();
         let names = self.catalogue().names();
         let live = names
             .get(database_name(database), name)
@@ -75,6 +83,11 @@ impl Engine {
             of.is_of(database, Some(name))
                 && (live.is_some() || names.numbered(of.collection).is_none())
         });
+        if live.is_none() && drops.is_empty() && spared > 0 {
+            return Err(Error::denied(format!(
+                "the drops of `{name}` are of a database that was dropped, so erasing them needs the right `admin` on `*`"
+            )));
+        }
         if live.is_none() && drops.is_empty() && !only_dropped {
             return Err(Error::not_found(format!(
                 "there is no collection `{name}` and no drop of it; to erase what may be left of an earlier one, ask for `dropped`"
@@ -100,10 +113,11 @@ impl Engine {
         let handle = live.map(|live| self.handle_of(live));
         // It would keep the files that are about to be replaced.
         drop(names);
-        let segments = self.erase_disks(handle.as_ref(), erasing, cancel)?;
-        let objects = self.erase_objects(&families, cancel)?;
-        self.on_every_node::<bool>(&Ask::EraseCaches, cancel)?;
-        Ok(Erased { segments, drops: drops.len() as u64, objects, clones, families })
+        let segments =
+            self.erase_disks(handle.as_ref(), erasing, cancel).map_err(Error::in_doubt)?;
+        let objects = self.erase_objects(&families, cancel).map_err(Error::in_doubt)?;
+        self.on_every_node::<bool>(&Ask::EraseCaches, cancel).map_err(Error::in_doubt)?;
+        Ok(Erased { segments, drops: drops.len() as u64, spared, objects, clones, families })
     }
 
     fn on_every_node<T: DeserializeOwned>(&self, ask: &Ask, cancel: &Cancel) -> Result<Vec<T>> {

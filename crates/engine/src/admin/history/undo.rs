@@ -110,6 +110,8 @@ impl CollectionHandle {
             self.take_steps(&leases, &plans, &mut outcome, cancel).map_err(|error| {
                 let rows = outcome.restored + outcome.removed;
                 Error::new(error.kind(), format!("the undo stopped after {rows} rows, and a second run does the rest: {error}"))
+                    .because(error.reason())
+                    .in_doubt()
             })?;
         }
         Ok(outcome)

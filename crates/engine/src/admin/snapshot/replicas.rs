@@ -69,7 +69,7 @@ impl CollectionHandle {
                 if pinning.failures == FAILURES_MAX {
                     let (shard, name) = (route.shard, &self.spec.name);
                     let text = format!("no replica gives shard {shard} of `{name}`: {error}");
-                    return Err(Error::new(error.kind(), text));
+                    return Err(Error::new(error.kind(), text).because(error.reason()));
                 }
                 // A failure may have taken seconds, and so may that of every further shard.
                 break;

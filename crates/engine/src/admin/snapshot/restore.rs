@@ -17,7 +17,7 @@ use vicinal_shard::command::NeededLevel;
 use vicinal_shard::{check_staged, staged_names, with_copied_packs};
 use vicinal_storage::{Disk, DiskFile, LogPosition};
 use vicinal_tier::{Hold, StoredPack};
-use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, Result, SlotRange};
+use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, Reason, Result, SlotRange};
 
 /// The name that a restored collection gets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -176,7 +176,8 @@ impl Engine {
         Err(Error::exhausted(format!(
             "the snapshot has {bytes} bytes, the disk of {} has {available} free, of which {reserve} are reserved; free some or lower storage.disk_reserve_bytes",
             dir.display()
-        )))
+        ))
+        .because(Reason::DiskFull))
     }
 }
 

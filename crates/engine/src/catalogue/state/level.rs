@@ -4,7 +4,7 @@
 //! goes down.
 
 use super::needs::{self, LEVELS};
-use super::{CatalogueCommand, CatalogueOutcome, State};
+use super::{CatalogueCommand, CatalogueOutcome, Secrets, State};
 use vicinal_shard::command::NeededLevel;
 use vicinal_shard::command::format::FEATURE_LEVEL;
 use vicinal_types::{Error, Result};
@@ -18,6 +18,11 @@ impl State {
     /// The highest level that this program may write.
     pub(crate) fn level_in_force(&self) -> u32 {
         self.level.map_or(FEATURE_LEVEL, |held| held.min(FEATURE_LEVEL))
+    }
+
+    /// The secrets for sessions. None while the level in force has none.
+    pub(in crate::catalogue) fn sessions_in_force(&self) -> Option<Secrets> {
+        (self.level_in_force() >= needs::SESSIONS.level).then(|| self.sessions.clone())
     }
 
     /// Refuses a command that needs more than the held level. The level itself can always be set.
@@ -74,7 +79,8 @@ impl State {
         let store = self.owner.as_ref().map(|_| needs::STORE);
         let splits = self.knows_splits().then_some(needs::SPLITS);
         let notes = self.has_notes_or_ids().then_some(needs::NOTES);
-        let others = [splits, access, store, notes].into_iter().flatten();
+        let grants = self.access.has_history_grant().then_some(needs::HISTORY_GRANTS);
+        let others = [splits, access, grants, store, notes].into_iter().flatten();
         declared.map(|declared| declared.max(rows)).chain(others).max()
     }
 }

@@ -5,7 +5,9 @@
 //! command.
 
 use super::{CatalogueCommand, ClusterCommand};
-use crate::catalogue::access::{has_extended_rule, has_rule_with_functions, writes_note};
+use crate::catalogue::access::{
+    AccessEdits, has_extended_rule, has_history_grant, has_rule_with_functions, writes_note,
+};
 use crate::catalogue::declaration::has_text_settings;
 use crate::catalogue::schemas::ColumnDrops;
 use crate::catalogue::schemas::texts::TextChange;
@@ -59,6 +61,9 @@ pub(super) const TEXT_SETTINGS: NeededLevel = NeededLevel {
     level: 16,
     feature: "synonyms, stop words, symbols, `split: products` and models of several columns",
 };
+pub(super) const SESSIONS: NeededLevel = NeededLevel { level: 17, feature: "secrets for sessions" };
+pub(super) const HISTORY_GRANTS: NeededLevel =
+    NeededLevel { level: 17, feature: "grants with history" };
 pub(super) const LEVELS: NeededLevel = NeededLevel { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
@@ -73,16 +78,8 @@ impl CatalogueCommand {
                 drops: ColumnDrops::Refused | ColumnDrops::Allowed,
                 splits: false,
             } => of_declaration(spec),
-            Self::Access { version: _, edits }
-                if edits.values().flatten().any(|text| has_rule_with_functions(text)) =>
-            {
-                NeededLevel::FILTER_FUNCTIONS
-            }
-            Self::Access { version: _, edits }
-                if edits.values().flatten().any(|text| has_extended_rule(text)) =>
-            {
-                NeededLevel::EXTENDED_FILTERS
-            }
+            Self::Access { version: _, edits } => of_access(edits),
+            Self::Sessions(_) => SESSIONS,
             Self::Alter { splits: true, .. } | Self::Split { collection: _, step: _ } => SPLITS,
             Self::AddColumn { database: _, collection: _, column, index } => {
                 of_column(column).max(index.map_or(FIRST, |index| of_index(&index.0)))
@@ -91,8 +88,6 @@ impl CatalogueCommand {
             | Self::Drop { database: _, name: _ }
             | Self::SetAlias { database: _, alias: _, collection: _ }
             | Self::DropAlias { database: _, alias: _ } => FIRST,
-            Self::Access { version: _, edits } if writes_note(edits) => NOTES,
-            Self::Access { version: _, edits: _ } => ACCESS,
             Self::ChangeText { change: TextChange::Add(index), .. }
                 if index.has_later_settings() =>
             {
@@ -210,6 +205,21 @@ fn of_element(element: ElementType) -> NeededLevel {
         | ElementType::I8
         | ElementType::U8
         | ElementType::Binary => FIRST,
+    }
+}
+
+fn of_access(edits: &AccessEdits) -> NeededLevel {
+    let writes = |is_such: fn(&str) -> bool| edits.values().flatten().any(|text| is_such(text));
+    if writes(has_history_grant) {
+        HISTORY_GRANTS
+    } else if writes(has_rule_with_functions) {
+        NeededLevel::FILTER_FUNCTIONS
+    } else if writes(has_extended_rule) {
+        NeededLevel::EXTENDED_FILTERS
+    } else if writes_note(edits) {
+        NOTES
+    } else {
+        ACCESS
     }
 }
 

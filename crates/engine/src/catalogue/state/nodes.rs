@@ -58,14 +58,25 @@ pub(crate) struct ShardChange {
 
 /// A text that only the server understands.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Secrets {
-    pub(crate) version: u64,
-    pub(crate) text: String,
+pub struct Secrets {
+    /// The number of changes so far.
+    pub version: u64,
+    /// It is empty before the first.
+    pub text: String,
 }
 
 impl Secrets {
     pub(super) fn is_unset(&self) -> bool {
         self.version == 0
+    }
+
+    /// Takes the text of `next`, which has the version that it was made from.
+    pub(super) fn replace(&mut self, next: Self) -> Result<()> {
+        if next.version != self.version {
+            return Err(Error::conflict("the cluster's secrets changed meanwhile; try again"));
+        }
+        *self = Self { version: next.version + 1, text: next.text };
+        Ok(())
     }
 }
 
@@ -91,12 +102,7 @@ impl State {
                 self.roster.nodes.remove(&node);
             }
             ClusterCommand::Secrets { version, text } => {
-                if version != self.secrets.version {
-                    return Err(Error::conflict(
-                        "the cluster's secrets changed meanwhile; try again",
-                    ));
-                }
-                self.secrets = Secrets { version: version + 1, text };
+                self.secrets.replace(Secrets { version, text })?;
             }
             ClusterCommand::Replicas(changes) => self.change_replicas(changes)?,
             ClusterCommand::GiveUp { collection, group, version, founders } => {

@@ -5,7 +5,7 @@ use super::{Holding, Meter};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_shard::Deletions;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Reason, Result};
 
 /// Retry delay for a write that may fit once others are applied. It covers a few syncs of the log.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
@@ -109,7 +109,8 @@ impl Meter {
             let and = if more > 0 { format!(" and {more} would come") } else { String::new() };
             let error = Error::exhausted(format!(
                 "{whose} has {has} {name}{on_the_way}{and}, its quota is {max}; delete some or ask for a larger quota"
-            ));
+            ))
+            .because(Reason::QuotaExceeded);
             // A retry may succeed, because the writes in flight may replace rows or fail.
             Err(if alone <= max { error.retry_after(RETRY_AFTER) } else { error })
         };

@@ -49,7 +49,7 @@ pub(in crate::trees) enum Action {
     Diverse(Box<Diverse>),
     /// Without scores, the rows keep those of the input.
     Rerank(Option<HashMap<RowName, f32>>),
-    Order(Box<Order>),
+    Order(Arc<Order>),
 }
 
 pub(in crate::trees) struct Text {
@@ -71,6 +71,29 @@ pub(in crate::trees) enum Role {
     IsOrdered,
     /// The same for a blank text.
     MatchesAll,
+}
+
+impl Action {
+    /// About the memory that it has beside its request, and does not share with other stages.
+    pub(super) fn memory_bytes(&self) -> usize {
+        match self {
+            Self::Text(_, text) => text.query.memory_bytes(),
+            Self::Multi(query, _) => query.list().vectors.len(),
+            Self::Sparse(..) | Self::Diverse(_) => size_of::<Column>(),
+            Self::Formula(formula) => {
+                size_of::<Formula>()
+                    + formula
+                        .names
+                        .iter()
+                        .map(|name| size_of::<String>() + name.len())
+                        .sum::<usize>()
+            }
+            Self::Rerank(scores) => {
+                scores.as_ref().map_or(0, HashMap::capacity) * size_of::<(RowName, f32)>()
+            }
+            Self::Dense { .. } | Self::Fuse(_) | Self::Order(_) => 0,
+        }
+    }
 }
 
 impl Checked {

@@ -1,5 +1,6 @@
 //! The limits of a search by trees and of its stages.
 
+use vicinal_filter::RowFilter;
 use vicinal_segment::Wanted;
 use vicinal_types::limits::{
     K_MAX, NAME_BYTES_MAX, QUERIES_MAX, RERANKED_ROWS_MAX, SNIPPET_CHARACTERS_MAX,
@@ -7,7 +8,7 @@ use vicinal_types::limits::{
 };
 use vicinal_types::{Error, Result, Schema};
 
-use crate::request::trees::{FuseMethod, Stage, StageKind, TreeSearch};
+use crate::request::trees::{FuseMethod, Stage, StageKind, TreeExplain, TreeSearch};
 use crate::search::check_window;
 
 pub(super) fn check_common(schema: &Schema, search: &TreeSearch) -> Result<()> {
@@ -34,6 +35,52 @@ pub(super) fn check_common(schema: &Schema, search: &TreeSearch) -> Result<()> {
     }
     check_finite("radius", common.radius)?;
     trees.iter().try_for_each(|top| check_stage(top, 1, &mut 0))
+}
+
+/// Checks a search that fixes no single tenant.
+pub(super) fn check_across_tenants(schema: &Schema, explain: Option<&TreeExplain>) -> Result<()> {
+    if let (Some(key), Some(TreeExplain::Why(_))) = (schema.shard_key(), explain) {
+        return Err(Error::invalid(format!(
+            "`why` names an id, and each tenant has its own ids; fix `{}` in the filter",
+            key.name
+        )));
+    }
+    Ok(())
+}
+
+/// About the memory of the stages and the parsed expressions of a search. Its vectors are those of
+/// its message, which the gate has charged.
+pub(super) fn request_bytes(search: &TreeSearch) -> usize {
+    let TreeSearch { common, trees, page, highlight: _, explain: _ } = search;
+    let expressions =
+        page.facets.iter().flat_map(|facet| &facet.filter).chain(&page.order).chain(&common.filter);
+    expressions.map(RowFilter::memory_bytes).chain(trees.iter().map(tree_bytes)).sum()
+}
+
+/// The same for one tree.
+pub(super) fn tree_bytes(top: &Stage) -> usize {
+    top.memory_bytes() + top.inputs.iter().map(tree_bytes).sum::<usize>()
+}
+
+impl Stage {
+    /// About the memory of this stage, its text and its parsed expressions, without its inputs.
+    pub fn memory_bytes(&self) -> usize {
+        let expression = match &self.kind {
+            StageKind::Text { scope, .. } => scope.as_ref(),
+            StageKind::Formula(formula) => Some(formula),
+            StageKind::Dense(..)
+            | StageKind::Sparse(..)
+            | StageKind::Multi(..)
+            | StageKind::Recommend(_)
+            | StageKind::Rerank(_)
+            | StageKind::Diverse(..)
+            | StageKind::Fuse(_) => None,
+        };
+        let text_bytes = if let StageKind::Text { text, .. } = &self.kind { text.len() } else { 0 };
+        size_of::<Self>()
+            + text_bytes
+            + self.filter.iter().chain(expression).map(RowFilter::memory_bytes).sum::<usize>()
+    }
 }
 
 /// Checks what does not depend on the collection. `count` has the stages of the tree so far.

@@ -1,14 +1,17 @@
 //! The facets and the order of a search, and where its matches come from.
 
+use std::sync::Arc;
+
 use vicinal_filter::{RowFilter, parse_timestamp};
 use vicinal_types::limits::{FACETS_MAX, GROUPS_MAX, RANGE_BOUNDS_MAX};
-use vicinal_types::{ArrayItem, Error, Result, ScalarType, ScalarValue, Schema};
+use vicinal_types::{ArrayItem, Error, Nearer, Result, ScalarType, ScalarValue, Schema};
 
 use super::{Action, Checked, Forest, NO_FILTER, Order, Role};
 use crate::reads::aggregate::KeyColumn;
 use crate::request::groups::GroupOrder;
 use crate::request::page::{Facet, ResultPage};
 use crate::request::trees::TreeExplain;
+use crate::trees::sizes::{FACET_VALUE_BYTES, TEXT_COPIES};
 
 /// A facet that fits its collection.
 pub(in crate::trees) struct CheckedFacet {
@@ -76,10 +79,41 @@ impl Forest {
 
     /// The number of a filter for the rows that pass a known one and those of all facets.
     pub(super) fn with_facets(&mut self, known: usize) -> Result<usize> {
-        let chosen = Vec::from_iter(
-            self.facets.iter().flatten().map(|facet| self.filters[facet.filter].clone()),
-        );
-        chosen.into_iter().try_fold(known, |known, chosen| self.narrowed(known, chosen))
+        if let Some(chosen) = self.chosen.filter(|_| known == self.filter) {
+            return Ok(chosen);
+        }
+        let numbers = Vec::from_iter(self.facets.iter().flatten().map(|facet| facet.filter));
+        let mut all = known;
+        for number in numbers {
+            all = self.narrowed(all, self.filters[number].clone())?;
+        }
+        if known == self.filter {
+            self.chosen = Some(all);
+        }
+        Ok(all)
+    }
+
+    /// The memory that the facets have in the answer of each tree, whatever its matches: their names and ranges.
+    pub(super) fn facets_bytes(&self) -> usize {
+        let bytes = |CheckedFacet { asked, .. }: &CheckedFacet| {
+            TEXT_COPIES * asked.by.column.len() + FACET_VALUE_BYTES * (asked.bounds.len() + 1)
+        };
+        self.facets.iter().flatten().map(bytes).sum()
+    }
+
+    /// The keys and their parameters are checked once for all trees.
+    fn shared_order(
+        &mut self,
+        schema: &Schema,
+        keys: &[RowFilter],
+        nearer: Nearer,
+    ) -> Result<Arc<Order>> {
+        if let Some(known) = self.orders.iter().find(|known| known.nearer == nearer) {
+            return Ok(Arc::clone(known));
+        }
+        let order = Arc::new(Order::new(keys, schema, self.now, nearer, &self.memory)?);
+        self.orders.push(Arc::clone(&order));
+        Ok(order)
     }
 
     pub(super) fn sources_below(&self, top: usize) -> Sources {
@@ -108,6 +142,8 @@ impl Forest {
         matches_all: bool,
     ) -> Result<usize> {
         let at = self.stages.len() - 1;
+        let action = Action::Order(self.shared_order(schema, keys, self.stages[at].nearer())?);
+        self.memory.take(size_of::<Checked>())?;
         let input = &mut self.stages[at];
         if let (Action::Text(_, text), [], None) =
             (&mut input.action, &input.inputs[..], input.radius)
@@ -115,7 +151,6 @@ impl Forest {
             (text.role, input.is_shown) =
                 (if matches_all { Role::MatchesAll } else { Role::IsOrdered }, false);
         }
-        let action = Action::Order(Box::new(Order::new(keys, schema, self.now, input.nearer())?));
         let order = Checked {
             action,
             examples: None,

@@ -1,9 +1,11 @@
 //! Turns a search whose reranker lacks its scores into the search for the rows to score.
 
 use vicinal_filter::RowFilter;
+use vicinal_segment::SearchMemory;
 use vicinal_types::limits::RERANKED_ROWS_MAX;
 use vicinal_types::{Error, Result, ScalarType, Schema};
 
+use super::checks::tree_bytes;
 use crate::request::Search;
 use crate::request::trees::{Stage, StageKind, TreeSearch};
 
@@ -11,11 +13,16 @@ use crate::request::trees::{Stage, StageKind, TreeSearch};
 const DEPTH: usize = 50;
 
 /// Gives each reranker its depth. Those without scores become the tops of their trees.
-pub(super) fn prepared(schema: &Schema, mut search: TreeSearch) -> Result<TreeSearch> {
+pub(super) fn prepared(
+    schema: &Schema,
+    mut search: TreeSearch,
+    memory: &SearchMemory,
+) -> Result<TreeSearch> {
     let TreeSearch { trees, common, page, .. } = &mut search;
     let depth = DEPTH.max(common.k * common.group_by.as_ref().map_or(1, |groups| groups.size));
-    let mut unscored = Vec::new();
+    let mut unscored: Vec<(Stage, Vec<RowFilter>)> = Vec::new();
     for top in trees.iter_mut() {
+        let before = unscored.len();
         let mut count = 0;
         visit(top, depth.min(RERANKED_ROWS_MAX), &mut Vec::new(), &mut |stage, above| {
             count += 1;
@@ -23,11 +30,17 @@ pub(super) fn prepared(schema: &Schema, mut search: TreeSearch) -> Result<TreeSe
                 matches!(&stage.kind, StageKind::Rerank(rerank) if rerank.scored.is_some());
             let filters = above.iter().chain(page.facets.iter().map(|facet| &facet.filter));
             unscored.extend(
-                (!is_scored).then(|| (stage.clone(), Vec::from_iter(filters.flatten().cloned()))),
+                (!is_scored && count == 1)
+                    .then(|| (stage.clone(), Vec::from_iter(filters.flatten().cloned()))),
             );
         });
         if count > 1 {
             return Err(Error::invalid("a tree has at most one reranker"));
+        }
+        for (stage, filters) in &unscored[before..] {
+            memory.take(
+                tree_bytes(stage) + filters.iter().map(RowFilter::memory_bytes).sum::<usize>(),
+            )?;
         }
     }
     let Some((first, _)) = unscored.first() else { return Ok(search) };
@@ -41,6 +54,7 @@ pub(super) fn prepared(schema: &Schema, mut search: TreeSearch) -> Result<TreeSe
         ));
     }
     let top = |(stage, above): (Stage, Vec<RowFilter>)| {
+        memory.check_time()?;
         let filter = above.into_iter().try_fold(None, |all: Option<RowFilter>, next| match all {
             Some(all) => all.and(&next).map(Some),
             None => Ok(Some(next)),

@@ -1,6 +1,9 @@
 //! The stages that shape the rows of their inputs: by a formula, by keys, or for diversity.
 
+use std::sync::Arc;
+
 use vicinal_filter::{OrderKey, RowFilter};
+use vicinal_segment::SearchMemory;
 use vicinal_types::limits::{DIVERSE_ROWS_MAX, ROUND_VECTOR_BYTES_MAX};
 use vicinal_types::{Column, Error, Nearer, Result, Schema, VectorType};
 
@@ -8,13 +11,14 @@ use vicinal_types::{Column, Error, Nearer, Result, Schema, VectorType};
 const SCORE: &str = "score";
 
 /// A formula that fits its collection and its place in the tree.
+#[derive(Clone)]
 pub(in crate::trees) struct Formula {
-    pub(in crate::trees) written: RowFilter,
+    pub(in crate::trees) written: Arc<RowFilter>,
     /// The names that stand for scores, and the stage of each.
     pub(in crate::trees) names: Vec<String>,
     pub(in crate::trees) stages: Vec<usize>,
     /// With the [time](super::Forest::now) of this node.
-    pub(in crate::trees) checked: vicinal_filter::Formula,
+    pub(in crate::trees) checked: Arc<vicinal_filter::Formula>,
 }
 
 pub(in crate::trees) struct Diverse {
@@ -37,22 +41,25 @@ impl Order {
         schema: &Schema,
         now: i64,
         nearer: Nearer,
+        memory: &SearchMemory,
     ) -> Result<Self> {
         let wrong = |error| Error::invalid(format!("in `order_by`, {error}"));
-        let keys = written.iter().map(|key| OrderKey::new(key, schema, now, nearer).map_err(wrong));
+        let keys = written.iter().map(|key| {
+            let checked = OrderKey::new(key, schema, now, nearer).map_err(wrong)?;
+            memory.take(key.memory_bytes() + checked.memory_bytes()).map(|()| checked)
+        });
         Ok(Self { keys: keys.collect::<Result<_>>()?, written: written.to_vec(), nearer })
     }
 }
 
 impl Formula {
+    /// The names that stand for scores, and the stage of each.
+    ///
     /// `below` has the numbers and names of all stages under it. Only the caller has named any so far.
-    pub(super) fn new<'a>(
-        written: RowFilter,
-        schema: &Schema,
-        now: i64,
+    pub(super) fn scores<'a>(
         first_input: usize,
         below: impl Iterator<Item = (usize, &'a str)>,
-    ) -> Result<Self> {
+    ) -> Result<(Vec<String>, Vec<usize>)> {
         let (mut names, mut stages) = (vec![SCORE.to_owned()], vec![first_input]);
         for (at, name) in below.filter(|(_, name)| !name.is_empty()) {
             if name == SCORE {
@@ -63,8 +70,7 @@ impl Formula {
             names.push(name.to_owned());
             stages.push(at);
         }
-        let checked = check(&written, schema, now, &names)?;
-        Ok(Self { written, names, stages, checked })
+        Ok((names, stages))
     }
 
     /// The same for another value of `now()`.
@@ -97,7 +103,7 @@ impl Diverse {
     }
 }
 
-fn check(
+pub(super) fn check(
     written: &RowFilter,
     schema: &Schema,
     now: i64,

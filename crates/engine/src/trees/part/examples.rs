@@ -73,11 +73,14 @@ impl Job<'_> {
         among: Option<&[Passing]>,
     ) -> Result<(Reply, bool)> {
         let mut all = Reply::default();
+        let mut memory = self.part.forest.memory.another();
         for vector in &queries.positive {
+            memory.check_time()?;
             let stage = Checked { radius: self.stage.radius, ..self.plain(vector, depth)? };
             let found = Job { stage: &stage, depth, ..*self }.search(among.map(<[_]>::to_vec))?;
             add_costs(&mut all.segments, found.segments);
             all.rows.extend(found.rows);
+            memory.set(all.memory_bytes())?;
             all.rows.sort_by(|a, b| self.stage.order(a, b));
             let mut seen = HashSet::with_capacity(all.rows.len());
             all.rows.retain(|row| seen.len() < depth && seen.insert(row.id.clone()));
@@ -91,6 +94,7 @@ impl Job<'_> {
         let rows = rows.as_deref().or(among).ok_or_else(format::unfit)?;
         let (mut nearest, merit) = (HashMap::new(), |score| self.stage.merit(score));
         for vector in &queries.negative {
+            memory.check_time()?;
             let stage = self.plain(vector, depth)?;
             for row in (Job { stage: &stage, depth, ..*self }).search(Some(rows.to_vec()))?.rows {
                 let score = row.score();

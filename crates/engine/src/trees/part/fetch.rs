@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use vicinal_segment::{
-    AnswerRoom, Recipe, Size, Source, Stage, View, Wanted, ask_disk, columns, fetch, fetch_keys,
-    source,
+    AnswerRoom, Recipe, SearchMemory, Size, Source, Stage, View, Wanted, ask_disk, columns, fetch,
+    fetch_keys, source,
 };
 use vicinal_text::{Query, joined, snippet};
 use vicinal_types::{Cancel, Column, Result};
@@ -47,6 +47,7 @@ impl PartSearch {
         tree: &Range<usize>,
         hits: &[Source<'_>],
         room: &AnswerRoom,
+        memory: &SearchMemory,
     ) -> Result<Vec<Highlight>> {
         // A partial answer may get here only after its deadline.
         let cancel =
@@ -60,17 +61,16 @@ impl PartSearch {
         });
         let (read, mut all) = (Vec::from_iter(read), Vec::new());
         for (hit, (rows, row)) in (0..).zip(hits) {
-            cancel.check()?;
+            memory.check_time()?;
+            let of_hit = memory.another();
             let (mut marked, mut longest) = (Vec::new(), None::<(&Column, u32, &str, _)>);
             for (column, queries, is_previewed, default) in &read {
                 let (array, at) =
                     rows.scalars(column.id).map_or((default, 0), |array| (array, *row as usize));
                 for (item, text) in (0..).zip(Recipe::texts(array, at)) {
-                    let each = queries
-                        .iter()
-                        .map(|(place, query)| query.highlights_in(*place, text, cancel));
-                    let bytes = joined(each.collect::<Result<Vec<_>, _>>()?.concat());
+                    let bytes = marks_in(text, queries, cancel)?;
                     if !bytes.is_empty() {
+                        of_hit.take(size_of::<Range<usize>>() * bytes.capacity())?;
                         marked.push((*column, item, text, bytes));
                     } else if *is_previewed
                         && text.len() > longest.as_ref().map_or(0, |longest| longest.2.len())
@@ -91,11 +91,24 @@ impl PartSearch {
                 ) {
                     room.check()?;
                 }
+                let own = size_of::<Range<usize>>() * bytes.capacity() + snippet.len();
+                memory.take(2 * size_of::<Highlight>() + column.name.len() + own)?;
                 all.push(Highlight { hit, column: column.name.clone(), item, bytes, snippet });
             }
         }
         Ok(all)
     }
+}
+
+/// The bytes of a text that some queries mark. They are joined after each, since all may mark every word.
+fn marks_in(text: &str, queries: &[(usize, &Query)], cancel: &Cancel) -> Result<Vec<Range<usize>>> {
+    let mut all = Vec::new();
+    for (place, query) in queries {
+        cancel.check()?;
+        all.append(&mut query.highlights_in(*place, text, cancel)?);
+        all = joined(all);
+    }
+    Ok(all)
 }
 
 impl Attempt<'_> {
@@ -129,15 +142,17 @@ impl Attempt<'_> {
         ask_disk(&wanted, sources.iter().copied(), Stage::Contents);
         let key = schema.shard_key().filter(|_| forest.tenant.is_none());
         let (mut fetched, mut rest) = (Vec::new(), &sources[..]);
+        let memory = forest.memory.another();
         for (task, tree) in tasks.iter().zip(&forest.trees) {
             let own = rest.split_off(..task.rows.len()).expect("a source for each row");
             fetched.push((
                 fetch(schema, &wanted, own.iter().copied()),
                 key.map(|key| fetch_keys(key, own.iter().copied())),
-                part.highlights(tree, own, &room)?,
+                part.highlights(tree, own, &room, &memory)?,
             ));
         }
         let mut gathered = self.gathered.lock();
+        gathered.marked = Some(memory);
         (gathered.fetched, gathered.room) = (fetched, Some(room));
         Ok(tasks.into_iter().map(|task| Reply { rows: task.rows, ..Reply::default() }).collect())
     }

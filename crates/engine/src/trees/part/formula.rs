@@ -23,7 +23,7 @@ impl Job<'_> {
         let (schema, forest) = (&self.part.live.info.spec.schema, &self.part.forest);
         let other_time = self.task.now.filter(|now| *now != forest.now);
         let other = other_time.map(|now| formula.at(schema, now)).transpose()?;
-        let checked = other.as_ref().unwrap_or(&formula.checked);
+        let checked = other.as_ref().unwrap_or(&*formula.checked);
         let is_read = |column: &Column| checked.columns().contains(&ColumnRef::Column(column.id));
         let read = Vec::from_iter(schema.scalars().filter(|(column, ..)| is_read(column)));
         let wanted =
@@ -33,9 +33,7 @@ impl Job<'_> {
         let until =
             if forest.common.partial_ok { self.overtime() } else { self.part.cancel.clone() };
         while !rest.is_empty() {
-            if !forest.common.partial_ok {
-                self.part.cancel.check()?;
-            }
+            forest.memory.check_time()?;
             let mut bytes = 0;
             let sources = rest.iter().map(|(_, (segment, row))| source(self.view, *segment, *row));
             let sources = Vec::from_iter(sources.take_while(|source| {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use vicinal_postings::Asked;
-use vicinal_segment::{Labels, Passing, Rows, Shelf, Slices};
+use vicinal_segment::{Labels, Passing, Rows, SearchMemory, Shelf, Slices};
 use vicinal_types::limits::GROUP_BYTES_MAX;
 use vicinal_types::{Bitmap, Cancel, ErrorKind, Result};
 
@@ -12,6 +12,7 @@ use crate::reads::aggregate::KeyColumn;
 use crate::trees::facets::{keep_first, summed};
 use crate::trees::forest::{Action, CheckedFacet, NO_FILTER, Role};
 use crate::trees::format::{self, Reply, Tally, Work};
+use crate::trees::sizes::text_bytes;
 
 /// About the time for a match: to find it, in a facet, and in a key of an order.
 const MATCH_NANOS: u64 = 2;
@@ -90,6 +91,7 @@ impl Job<'_> {
         let facets = forest.facets.as_ref().ok_or_else(format::unfit)?;
         let given = (self.task.work == Work::TallyRows)
             .then(|| self.sets_of(self.task.rows.iter().filter_map(|row| row.place)));
+        let memory = &forest.memory.another();
         let segments = self.threads.map(self.view.segments.len(), |at| {
             if given.as_ref().is_some_and(|given| given[at].count == 0) {
                 return Ok(None);
@@ -100,7 +102,7 @@ impl Job<'_> {
                     rows = rows.inverted();
                     restrict(&mut rows, &given[at]);
                 }
-                self.tally_segment(at, &rows, facets)
+                self.tally_segment(at, &rows, facets, memory)
             })
         })?;
         // If no other counts will be added, only the first values are copied.
@@ -111,18 +113,29 @@ impl Job<'_> {
             facets: Vec::new(),
         };
         for (nth, facet) in facets.iter().enumerate() {
+            memory.check_time()?;
+            let mut of_facet = memory.another();
             let mut all = Vec::new();
             for (labels, counts) in segments.iter().flatten().flat_map(|(_, facets)| &facets[nth]) {
                 let found = labels.values.iter().zip(counts).filter(|(_, rows)| **rows > 0);
                 all.extend(
                     found.filter_map(|(value, rows)| Some((value.as_ref()?, u64::from(*rows)))),
                 );
+                // Sorting takes as much again.
+                of_facet.set(2 * size_of_val(&all[..]))?;
             }
             let mut all = summed(&facet.asked, all)?;
             let count = all.len();
             if is_all {
                 keep_first(&facet.asked, &mut all);
             }
+            memory.take(
+                all.iter()
+                    .map(|(value, rows)| {
+                        size_of_val(*value) + size_of_val(rows) + text_bytes(value)
+                    })
+                    .sum(),
+            )?;
             tally.facets.push((
                 all.iter().map(|(value, rows)| ((*value).clone(), *rows)).collect(),
                 count - all.len(),
@@ -137,6 +150,7 @@ impl Job<'_> {
         at: usize,
         matches: &Bitmap,
         facets: &[CheckedFacet],
+        memory: &SearchMemory,
     ) -> Result<(u64, Vec<Vec<Counts>>)> {
         let chosen = facets.iter().filter(|facet| facet.filter != NO_FILTER);
         let chosen = chosen
@@ -155,6 +169,7 @@ impl Job<'_> {
         }
         let (strict, mut all) = (without(NO_FILTER), Vec::new());
         for facet in facets {
+            memory.check_time()?;
             let loose = (facet.filter != NO_FILTER).then(|| without(facet.filter));
             let (mut rest, mut counts) = (&loose.as_ref().unwrap_or(&strict)[..], Vec::new());
             for block @ (first, _, rows) in self.view.segments[at].shelves() {
@@ -162,7 +177,7 @@ impl Job<'_> {
                     rest.split_off(..rest.partition_point(|row| *row < first + rows.len()))
                 {
                     let (first, shelf, rows) = block;
-                    counts.push(self.tally_block(facet, first, shelf, rows, own)?);
+                    counts.push(self.tally_block(facet, first, shelf, rows, own, memory)?);
                 }
             }
             all.push(counts);
@@ -177,12 +192,15 @@ impl Job<'_> {
         shelf: &Shelf,
         rows: &Rows,
         asked: &[u32],
+        memory: &SearchMemory,
     ) -> Result<Counts> {
         let PartSearch { live, resources, cancel, .. } = self.part;
         let labels_of = |some: &mut dyn Iterator<Item = u32>| {
             let column =
                 KeyColumn::new(&live.info.spec.schema, &facet.asked.by, &facet.asked.bounds)?;
-            column.labels(rows, some, &resources.group_texts(GROUP_BYTES_MAX), cancel)
+            let labels =
+                column.labels(rows, some, &resources.group_texts(GROUP_BYTES_MAX), cancel)?;
+            memory.take(labels.bytes()).map(|()| labels)
         };
         let kept =
             shelf.labels.get(
@@ -195,6 +213,7 @@ impl Job<'_> {
             )?;
         let (mut own, is_of_all) = (asked.iter().map(|row| row - first), kept.is_some());
         let labels = kept.map_or_else(|| labels_of(&mut own).map(Arc::new), Ok)?;
+        memory.take(size_of::<u32>() * labels.values.len())?;
         let mut counts = vec![0; labels.values.len()];
         if is_of_all {
             labels.count(own, &mut counts)

@@ -5,9 +5,10 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
+use parking_lot::Mutex;
 use vicinal_filter::{ColumnRef, Columns, OrderKey, watched};
 use vicinal_postings::{Asked, TextQuery};
-use vicinal_segment::{NameRef, Passing, Rows, Slices, columns};
+use vicinal_segment::{NameRef, Passing, Rows, SearchMemory, Slices, columns};
 use vicinal_types::{Bitmap, Result};
 
 use super::Job;
@@ -15,9 +16,15 @@ use super::formula::unanswered;
 use crate::paging::top_n::TopN;
 use crate::trees::forest::{Order, Role};
 use crate::trees::format::{self, Load, Packed, Reply, Row};
+use crate::trees::sizes::rows_bytes;
 
 /// The rows whose keys are computed together.
 const WINDOW_ROWS: u32 = 4_096;
+
+/// A window is charged when its keys are done, and each may have a kilobyte. So with more than a few keys it
+/// is short, and holds 16 MiB at most.
+const FEW_KEYS: usize = 4;
+const SHORT_WINDOW_ROWS: u32 = 512;
 
 /// The scores of some ascending rows of a segment.
 type Scores<'a> = &'a dyn Fn(&[u32]) -> Vec<Option<f32>>;
@@ -31,6 +38,9 @@ struct Walk<'a> {
     first: TopN<(Vec<u8>, NameRef<'a>, u32)>,
     /// The rows of a window with their keys. Those that are ruled out keep their memory.
     batch: Vec<(usize, Vec<u8>)>,
+    /// The bytes of the keys in `first`.
+    key_bytes: usize,
+    memory: SearchMemory,
 }
 
 impl Job<'_> {
@@ -40,9 +50,10 @@ impl Job<'_> {
         if self.is_only_planned() {
             return Ok(Reply::default());
         }
+        let memory = forest.memory.another();
         let other_time = self.task.now.filter(|now| *now != forest.now);
         let other = other_time
-            .map(|now| Order::new(&order.written, schema, now, order.nearer))
+            .map(|now| Order::new(&order.written, schema, now, order.nearer, &memory))
             .transpose()?;
         let keys = &other.as_ref().unwrap_or(order).keys;
         let given = HashMap::<_, _>::from_iter(self.task.rows.iter().filter_map(|row| {
@@ -88,11 +99,28 @@ impl Job<'_> {
                 })
             })
         };
-        let mut rows = Vec::from_iter(
-            self.threads.map(self.view.segments.len(), of_segment)?.into_iter().flatten().flatten(),
-        );
+        self.first_of_all(of_segment)
+    }
+
+    /// The first rows of all segments. Only so many as are wanted stay in memory after each.
+    fn first_of_all(
+        &self,
+        of_segment: impl Fn(usize) -> Result<Option<Vec<Row>>> + Sync,
+    ) -> Result<Reply> {
+        // Rank: a leaf.
+        let first = Mutex::new((Vec::<Row>::new(), self.part.forest.memory.another()));
+        self.threads.map(self.view.segments.len(), |at| {
+            let Some(mut more) = of_segment(at)? else { return Ok(()) };
+            let (rows, memory) = &mut *first.lock();
+            rows.append(&mut more);
+            if rows.len() > self.depth {
+                rows.select_nth_unstable_by(self.depth, |a, b| self.stage.order(a, b));
+                rows.truncate(self.depth);
+            }
+            memory.set(rows_bytes(rows))
+        })?;
+        let (mut rows, _memory) = first.into_inner();
         rows.sort_unstable_by(|a, b| self.stage.order(a, b));
-        rows.truncate(self.depth);
         Ok(Reply { rows, ..Reply::default() })
     }
 
@@ -103,11 +131,19 @@ impl Job<'_> {
         keys: &[OrderKey],
         scores: Scores<'_>,
     ) -> Result<Vec<Row>> {
-        let mut walk =
-            Walk { job: self, keys, scores, first: TopN::new(self.depth), batch: Vec::new() };
+        let mut walk = Walk {
+            job: self,
+            keys,
+            scores,
+            first: TopN::new(self.depth),
+            batch: Vec::new(),
+            key_bytes: 0,
+            memory: self.part.forest.memory.another(),
+        };
+        let window_rows = if keys.len() > FEW_KEYS { SHORT_WINDOW_ROWS } else { WINDOW_ROWS };
         for (first, _, rows) in self.view.segments[at].shelves() {
-            for start in (0..rows.len()).step_by(WINDOW_ROWS as usize) {
-                let window = start..rows.len().min(start + WINDOW_ROWS);
+            for start in (0..rows.len()).step_by(window_rows as usize) {
+                let window = start..rows.len().min(start + window_rows);
                 walk.window(rows, first, &window, &matches.cut(first + start, window.end - start))?;
             }
         }
@@ -197,9 +233,12 @@ impl<'a> Walk<'a> {
             if after.is_none_or(|after| own > after)
                 && self.first.end().is_none_or(|end| own < (&end.0, end.1))
             {
+                self.key_bytes += key.len();
+                self.key_bytes -= self.first.end().map_or(0, |end| end.0.len());
                 self.first.offer((key.clone(), own.1, first + in_block(*row)));
             }
         }
-        Ok(())
+        let window_bytes: usize = self.batch.iter().map(|(_, key)| key.capacity()).sum();
+        self.memory.set(self.key_bytes + window_bytes)
     }
 }

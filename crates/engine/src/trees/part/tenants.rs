@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, NameRef, View};
 use vicinal_types::{Result, TenantKey};
 
@@ -25,27 +26,38 @@ pub(super) fn seen(
     live: &LiveCollection,
     forest: &Forest,
 ) -> Result<Seen> {
-    let keys =
-        Vec::from_iter(forest.filters.iter().map(|filter| handle.fixed_keys(filter.as_ref())));
+    let mut keys = Vec::with_capacity(forest.filters.len());
+    for filter in &forest.filters {
+        let fixed = handle.fixed_keys(filter.as_ref());
+        forest.memory.take(fixed.as_deref().map_or(0, size_of_val))?;
+        keys.push(fixed);
+    }
     let leaves = forest.stages.iter().filter(|stage| stage.inputs.is_empty());
     let scopes = forest.stages.iter().filter_map(|stage| Some(stage.text()?.1.scope));
-    let mut read =
+    let read =
         leaves.map(|stage| stage.text().map_or(stage.filter, |(_, text)| text.loose)).chain(scopes);
-    let tenants = read.try_fold(BTreeSet::new(), |mut all, filter| {
-        all.extend(keys[filter].as_ref()?);
-        Some(all)
-    });
+    let tenants =
+        BTreeSet::from_iter(read).into_iter().try_fold(BTreeSet::new(), |mut all, filter| {
+            all.extend(keys[filter].as_ref()?);
+            Some(all)
+        });
     let tenants = tenants.map(|all| Vec::from_iter(all.into_iter().cloned()));
     let mut filters = Vec::with_capacity(keys.len());
     for (filter, keys) in forest.filters.iter().zip(&keys) {
         let ruled = handle.ruled(live, filter.as_ref())?;
+        // The key of its cached results spells it out.
+        forest
+            .memory
+            .take(ruled.as_ref().or(filter.as_ref()).map_or(0, RowFilter::memory_bytes))?;
         let compiled = match (ruled.as_ref().or(filter.as_ref()), keys) {
             (Some(filter), Some(own)) if *keys == tenants => {
                 handle.resources().compile_within(live, filter, own)
             }
             (filter, _) => handle.resources().compile(live, filter),
-        };
-        filters.push(compiled?.map(Arc::new));
+        }?;
+        forest.memory.take(compiled.as_ref().map_or(0, CompiledFilter::memory_bytes))?;
+        forest.memory.check_time()?;
+        filters.push(compiled.map(Arc::new));
     }
     let view = match &tenants {
         Some(tenants) => live.shards.view_of(tenants, Moments::Apart, forest.common.partial_ok),

@@ -16,6 +16,10 @@ use crate::request::{QueryHits, SearchAnswer, SearchReport};
 use crate::trees::cursor::Cursor;
 use crate::trees::forest::Action;
 use crate::trees::format::Row;
+use crate::trees::sizes::{TEXT_COPIES, name_bytes};
+
+/// The id and the score of a hit, or its rank and its score in one stage.
+const SCORED_BYTES: usize = 12;
 
 impl Rounds {
     /// The answer without columns, highlights and report. Those are in the answers of the parts.
@@ -26,6 +30,9 @@ impl Rounds {
         let mut answer = self.empty();
         for (nth, tree) in self.forest.trees.iter().enumerate() {
             let (hits, groups) = self.hits(tree.end - 1)?;
+            let names: usize = hits.iter().map(|row| name_bytes(&row.id)).sum();
+            self.memory.take(SCORED_BYTES * hits.len() * tree.len() + TEXT_COPIES * names)?;
+            self.memory.check_time()?;
             let (ids, scores) = (
                 self.forest.ids(hits.iter().copied()),
                 hits.iter().map(|row| row.score()).collect(),
@@ -50,7 +57,12 @@ impl Rounds {
             answer.ended_by_depth.push(!self.too_shallow(nth)?.is_empty());
         }
         if self.forest.explain.is_some() {
-            answer.plans = (0..self.states.len()).map(|at| self.plan(at)).collect();
+            for at in 0..self.states.len() {
+                let plan = self.plan(at);
+                let words: usize = plan.words.iter().map(|word| word.word.len()).sum();
+                self.memory.take(TEXT_COPIES * (plan.target.len() + words))?;
+                answer.plans.push(plan);
+            }
         }
         Ok(answer)
     }

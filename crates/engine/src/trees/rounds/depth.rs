@@ -87,6 +87,7 @@ impl Rounds {
         let (mut rows, mut has_begun) =
             ((0..self.states.len()).map(|at| self.depth(at)).sum::<usize>(), false);
         for tree in 0..self.factors.len() {
+            self.memory.check_time()?;
             let can_grow = |at: &usize| self.forest.stages[*at].grows && self.depth(*at) < K_MAX;
             let more: usize = self.forest.trees[tree]
                 .clone()

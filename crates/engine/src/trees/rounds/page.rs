@@ -11,6 +11,7 @@ use crate::request::page::{FacetCounts, FacetValue, Matches};
 use crate::trees::facets::{keep_first, summed};
 use crate::trees::forest::CheckedFacet;
 use crate::trees::format::{Load, Row, Work};
+use crate::trees::sizes::{FACET_VALUE_BYTES, TEXT_COPIES, text_bytes};
 
 impl Rounds {
     /// Adds the counts that are due. Those of texts go with the first search of their tree, which has the same view.
@@ -81,6 +82,12 @@ impl Rounds {
             let mut all = summed(asked, values.collect())?;
             let count = all.len() + own.map(|(_, more)| more).sum::<usize>();
             keep_first(asked, &mut all);
+            self.memory.check_time()?;
+            // The ranges were charged before the search.
+            if asked.bounds.is_empty() {
+                let texts: usize = all.iter().map(|(value, _)| text_bytes(value)).sum();
+                self.memory.take(FACET_VALUE_BYTES * all.len() + TEXT_COPIES * texts)?;
+            }
             let (values, count) = match &asked.bounds[..] {
                 [] => (
                     all.iter()

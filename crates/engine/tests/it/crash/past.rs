@@ -5,7 +5,7 @@ use super::step::Step;
 use super::world::{Collection, World, rows_of};
 use crate::blocking::wait_for;
 use std::collections::BTreeMap;
-use vicinal_engine::{Changed, Changes, Engine, Erasure, FeedStart};
+use vicinal_engine::{Changed, Changes, Engine, Erasure, FeedStart, FeedVersions};
 use vicinal_storage::SimDisk;
 use vicinal_types::{Cancel, Error, ErrorKind, Ids, Result};
 
@@ -55,11 +55,12 @@ pub(crate) fn erase_all(engine: &Engine, cancel: &Cancel) -> Result<()> {
 
 /// Panics unless the feed alone gives each collection whose first write is in reach. Returns how many those are.
 pub(crate) fn check_feeds(engine: &Engine, found: &World) -> usize {
-    let check = |(name, expected): &(&String, &Collection)| {
+    let check = |name: &str, expected: &Collection, versions: FeedVersions| {
         let of = engine.collection("", name).expect("it was just read");
         let (mut start, mut rows) = (FeedStart::Since(0), BTreeMap::new());
         loop {
-            let asked = Changes { start, filter: None, columns: Vec::new(), bytes_max: 8_000 };
+            let asked =
+                Changes { start, versions, filter: None, columns: Vec::new(), bytes_max: 8_000 };
             let page = match wait_for(|done| of.changes(asked, Cancel::never(), done)) {
                 Err(error) if error.earliest_micros().is_some_and(|micros| micros > 0) => {
                     return false;
@@ -69,6 +70,10 @@ pub(crate) fn check_feeds(engine: &Engine, found: &World) -> usize {
             for change in page.changes {
                 match change.what {
                     Changed::Written(written) => rows.extend(rows_of(&written, &of.spec.schema)),
+                    // Nothing is written meanwhile, so a live version has no later change.
+                    Changed::Deleted(Ids::Int(ids), _) if versions == FeedVersions::Live => {
+                        assert!(ids.iter().all(|id| !rows.contains_key(id)), "{ids:?}")
+                    }
                     Changed::Deleted(Ids::Int(ids), _) => {
                         assert!(ids.iter().all(|id| rows.remove(id).is_some()), "{ids:?}")
                     }
@@ -82,7 +87,9 @@ pub(crate) fn check_feeds(engine: &Engine, found: &World) -> usize {
             start = FeedStart::After(page.cursor);
         }
     };
-    found.collections.iter().filter(check).count()
+    let both = [FeedVersions::All, FeedVersions::Live];
+    let all = found.collections.iter();
+    all.filter(|(name, rows)| both.iter().all(|versions| check(name, rows, *versions))).count()
 }
 
 /// After one crash in four, clones a collection as it was after some acknowledged step. The clone joins the world.

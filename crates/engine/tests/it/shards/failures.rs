@@ -93,6 +93,7 @@ fn a_write_that_one_shard_has_no_room_for_says_so_and_is_completed_by_a_retry() 
     assert_eq!(error.kind(), ErrorKind::Exhausted);
     let expected = "the write failed in shard 2 and was applied in shards 1, 3, where a retry";
     assert!(error.to_string().starts_with(expected), "{error}");
+    assert!(error.may_be_applied());
     check_completed(&engine);
     engine.close();
 }

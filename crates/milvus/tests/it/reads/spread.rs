@@ -123,7 +123,11 @@ async fn reader_of_flagged(rig: &Rig) -> Client {
         rows: Some("flag".into()),
     };
     access
-        .grant_right(v1::GrantRightRequest { role: "flagged".into(), grant: Some(grant) })
+        .grant_right(v1::GrantRightRequest {
+            role: "flagged".into(),
+            grant: Some(grant),
+            history: false,
+        })
         .await
         .unwrap();
     let key = v1::CreateKeyRequest {

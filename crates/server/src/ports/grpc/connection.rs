@@ -1,13 +1,14 @@
-//! A connection that must begin to speak HTTP/2 in time.
+//! A connection that must begin to speak HTTP/2 in time, and that can be held back.
 
 use crate::rest::RestDoor;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::Sleep;
-use vicinal_transport::Stream;
+use vicinal_transport::{Remote, Stream};
 
 /// Bytes of HTTP/2's connection preface and the header of the frame behind it.
 const HANDSHAKE_BYTES: usize = 24 + 9;
@@ -17,6 +18,11 @@ const HANDSHAKE_BYTES: usize = 24 + 9;
 pub(super) struct Connection {
     stream: Stream,
     handshake: Option<Handshake>,
+    remote: Arc<Remote>,
+    /// Nothing is read until it ends. Answers are sent meanwhile.
+    pause: Option<Pin<Box<Sleep>>>,
+    /// Whether the last read found nothing. Only then does a pause begin, so no byte waits for two.
+    is_drained: bool,
 }
 
 struct Handshake {
@@ -44,9 +50,23 @@ pub(super) async fn speaks_http1(stream: &mut Stream, timeout: Duration) -> io::
 
 impl Connection {
     /// A new connection.
-    pub(super) fn new(stream: Stream, timeout: Duration) -> Self {
+    pub(super) fn new(stream: Stream, remote: Arc<Remote>, timeout: Duration) -> Self {
         let deadline = Box::pin(tokio::time::sleep(timeout));
-        Self { stream, handshake: Some(Handshake { bytes_left: HANDSHAKE_BYTES, deadline }) }
+        let handshake = Some(Handshake { bytes_left: HANDSHAKE_BYTES, deadline });
+        Self { stream, handshake, remote, pause: None, is_drained: false }
+    }
+
+    fn poll_pause(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        if self.is_drained
+            && let Some(time) = self.remote.hold.take()
+        {
+            self.pause.get_or_insert_with(|| Box::pin(tokio::time::sleep(time)));
+        }
+        if let Some(pause) = &mut self.pause {
+            ready!(pause.as_mut().poll(cx));
+            self.pause = None;
+        }
+        Poll::Ready(())
     }
 }
 
@@ -56,8 +76,10 @@ impl AsyncRead for Connection {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        ready!(self.poll_pause(cx));
         let before = buf.filled().len();
         let polled = Pin::new(&mut self.stream).poll_read(cx, buf);
+        self.is_drained = polled.is_pending();
         let Some(handshake) = &mut self.handshake else {
             return polled;
         };

@@ -25,7 +25,7 @@ use tokio::time::{Instant, Sleep, timeout};
 use vicinal_config::duration_ms;
 use vicinal_http::{Body, HttpDoor, Response, refusal};
 use vicinal_transport::{Handshakes, Remote, Stream};
-use vicinal_types::{Error, limits};
+use vicinal_types::{Error, Reason, limits};
 
 /// How long the first request's headers may take, and how long a probe's connection may be idle.
 const SHORT_WAIT: Duration = Duration::from_secs(5);
@@ -55,6 +55,8 @@ pub(super) struct Seat {
     has_refused: bool,
     /// Whether the gRPC port has passed it on. Then it gets only Milvus' REST API.
     is_guest: bool,
+    /// Whether it may have further requests after its first.
+    is_kept_alive: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -77,7 +79,19 @@ struct Conversation<'a> {
 
 impl Seat {
     fn new(place: OwnedSemaphorePermit, is_shared: bool) -> Self {
-        Self { place, is_shared, busy: None, early_bytes: 0, has_refused: false, is_guest: false }
+        Self {
+            place,
+            is_shared,
+            busy: None,
+            early_bytes: 0,
+            has_refused: false,
+            is_guest: false,
+            is_kept_alive: true,
+        }
+    }
+
+    pub(super) fn for_one_request(self) -> Self {
+        Self { is_kept_alive: false, ..self }
     }
 }
 
@@ -149,6 +163,7 @@ impl Conversation<'_> {
             service_fn(|request| async { Ok::<_, Infallible>(self.answer(request).await) });
         let io = TokioIo::new(Counted { stream, conversation: self, stalled: None });
         let mut http = http1::Builder::new();
+        http.keep_alive(self.seat.lock().is_kept_alive);
         http.timer(TokioTimer::new()).header_read_timeout(API_IDLE).max_buf_size(HEADER_BYTES_MAX);
         let mut connection = pin!(http.serve_connection(io, service));
         tokio::select! {
@@ -261,7 +276,8 @@ impl Conversation<'_> {
                 tracing::warn!("an HTTP connection was refused: {key}.max_connections are open");
                 return Err(Error::exhausted(format!(
                     "{key}.max_connections are open; try again later"
-                )));
+                ))
+                .because(Reason::Busy));
             };
             (seat.place, seat.is_shared) = (place, is_api);
         }

@@ -174,7 +174,12 @@ async fn exports_that_nobody_reads_give_up_their_places_with_their_key() {
     for _ in 0..limits::EXPORTS_MAX {
         unread.push(it.export(key.clone()).await);
     }
-    let docs = it.admin.collection("docs");
+    // Another caller has a share of its own, which is half of the rest.
+    let other = it.key("other", 0).await;
+    for _ in 0..limits::EXPORTS_MAX / 2 {
+        unread.push(it.export(other.clone()).await);
+    }
+    let docs = client(&it.server, other).await.collection("docs");
     fails(docs.export().await, Code::ResourceExhausted, "exports are running");
     it.admin.drop_key("leaked").await.unwrap();
     until(async || docs.export().await.is_ok()).await;

@@ -38,7 +38,9 @@ async fn a_failure_in_any_call_writes_nothing() {
         for verb in ["docs3/insert", "docs3/upsert", "docs3/update"] {
             web.ask(verb, rows(0, texts)).await.fails(status, expected);
         }
-        web.ask("docs3/search", json!({ "about": "last" })).await.fails(status, expected);
+        let refusal = web.ask("docs3/search", json!({ "about": "last" })).await;
+        refusal.fails(status, expected);
+        assert_eq!(refusal.text().contains("MODEL_FAILED"), status != 400, "{expected}");
         assert_eq!(web.all("docs3").await, before, "{expected}");
     }
     assert_eq!(elsewhere.count(), 0);

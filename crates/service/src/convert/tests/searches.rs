@@ -21,15 +21,19 @@ fn search_batch(vectors: v1::Vectors, k: u32) -> v1::SearchBatchRequest {
     v1::SearchBatchRequest { vector_column, vectors: Some(vectors), k, ..Default::default() }
 }
 
+fn no_budget() -> vicinal_engine::SearchMemory {
+    panic!("a plain search is charged nothing")
+}
+
 fn search_in(collection: &Collection, request: v1::SearchRequest) -> vicinal_types::Result<Asked> {
-    crate::convert::search_in(collection, Inquiry::of_search(request))
+    crate::convert::search_in(collection, Inquiry::of_search(request), no_budget)
 }
 
 fn batch_in(
     collection: &Collection,
     request: v1::SearchBatchRequest,
 ) -> vicinal_types::Result<Asked> {
-    crate::convert::search_in(collection, Inquiry::of_batch(request))
+    crate::convert::search_in(collection, Inquiry::of_batch(request), no_budget)
 }
 
 /// Asserts that a search is refused with `expected`.

@@ -78,7 +78,8 @@ impl Service {
         tokio::time::sleep(collection.write_delay()).await;
         let outcomes = for_each(page.updates(column.id, &sources, &made.vectors), write).await;
         call.lap(Phase::Commit);
-        for outcome in outcomes.map_err(write_error)? {
+        // A page has several writes, and the others go on when one fails.
+        for outcome in outcomes.map_err(|error| write_error(error).in_doubt())? {
             answer.embedded += outcome.replaced;
             answer.changed += outcome.left_out.len() as u64;
             answer.positions.extend(convert::positions_out(outcome.positions));

@@ -4,9 +4,10 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use prost::Message as _;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, Rounds, Search, TreeAnswer, TreeSearch};
+use vicinal_engine::{CollectionHandle, Rounds, Search, TreeAnswer};
 use vicinal_types::{Result, ScalarValue};
 
 use super::columns::{self, Block};
@@ -22,16 +23,18 @@ const SHORT_REPLIES_BYTES: usize = 1 << 20;
 /// Sends the tasks of each round with the search itself.
 pub(super) async fn of_trees(
     collection: &CollectionHandle,
-    trees: TreeSearch,
+    mut rounds: Rounds,
     mut inquiry: Inquiry,
     ask: &Ask<'_, Inquiry>,
 ) -> Result<Found> {
-    let (mut rounds, mut heard) = (collection.rounds(trees)?, Vec::new());
+    let mut heard = Vec::new();
+    let memory = rounds.memory();
     while let Some(tasks) = rounds.ask()? {
         inquiry.batch.round = tasks;
         let mut answers = ask(inquiry.clone()).await?;
         let replies = Vec::from_iter(answers.iter_mut().map(Found::take_reply));
         hear(&mut rounds, &Vec::from_iter(replies.iter().map(Vec::as_slice)))?;
+        memory.take(answers.iter().map(|found| found.batch.encoded_len()).sum())?;
         heard.push(answers);
     }
     match inquiry.explain {

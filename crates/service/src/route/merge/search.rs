@@ -10,21 +10,24 @@ use crate::convert::{self, Asked, Found, Inquiry};
 use crate::route::read::Ask;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, MergedPage, merge_hits, merge_pages};
-use vicinal_types::{Nearer, Result, limits};
+use vicinal_types::{Cancel, Nearer, Result, limits};
 
 /// Answers a search, a batch or the question for a plan. `ask` has all parts answer.
 pub(crate) async fn search(
     collection: &CollectionHandle,
     inquiry: Inquiry,
     ask: &Ask<'_, Inquiry>,
+    cancel: &Cancel,
 ) -> Result<Found> {
     let (k, offset) = (inquiry.batch.k, inquiry.batch.offset);
     let is_grouped = !inquiry.batch.group_by.is_empty();
-    let parsed = (inquiry.has_trees() || is_grouped)
-        .then(|| convert::search_in(collection, inquiry.clone()));
+    let parsed = (inquiry.has_trees() || is_grouped).then(|| {
+        convert::search_in(collection, inquiry.clone(), || collection.search_memory(cancel.clone()))
+    });
     let groups = match parsed.transpose()? {
         Some(Asked::Trees(trees, _)) => {
-            return rounds::of_trees(collection, trees, inquiry, ask).await;
+            let begun = collection.rounds_until(trees, cancel.clone())?;
+            return rounds::of_trees(collection, begun, inquiry, ask).await;
         }
         Some(Asked::Vectors(search, _)) => Some(search),
         None => None,

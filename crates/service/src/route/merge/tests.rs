@@ -19,7 +19,8 @@ fn run<Q: Read>(
     ask: impl Fn(Q) -> Result<Vec<Q::Answer>> + Sync,
 ) -> Result<Q::Answer> {
     let ask: &Ask<'_, Q> = &|request| Box::pin(std::future::ready(ask(request)));
-    let mut merged = request.merge(&rig.whole, ask);
+    let never = vicinal_types::Cancel::never();
+    let mut merged = request.merge(&rig.whole, ask, &never);
     let Poll::Ready(answer) = merged.as_mut().poll(&mut Context::from_waker(Waker::noop())) else {
         panic!("nothing waits")
     };

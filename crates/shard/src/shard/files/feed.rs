@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_segment::{MemoryBudget, SegmentView, read_tombstones};
 use vicinal_storage::Bug;
-use vicinal_types::{Error, ErrorKind, Result, Schema, SegmentId, SlotRange};
+use vicinal_types::{ErrorKind, Result, Schema, SegmentId, SlotRange};
 
 /// The listings that a shard keeps, for readers at different places.
 const LISTINGS_MAX: usize = 4;
@@ -127,11 +127,7 @@ impl Files {
     fn list(&self, after: u64, scope: ListingScope<'_>) -> Result<Listing> {
         let state = self.base.state.read();
         let (view, durable) = (state.view(), state.durable);
-        view.check_whole()?;
-        if view.splits != scope.splits {
-            let reason = format!("shard {} is ending a split on this node; retry", self.base.group);
-            return Err(Error::unavailable(reason).retry_after(Duration::from_millis(10)));
-        }
+        self.base.check_all_rows(&view, scope.splits)?;
         let last_split = state
             .splits
             .last()

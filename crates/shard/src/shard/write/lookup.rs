@@ -3,7 +3,8 @@
 use super::state::LiveRow;
 use crate::shard::Shard;
 use std::sync::Arc;
-use vicinal_segment::{RowNames, View};
+use vicinal_segment::{RowNames, Source, View};
+use vicinal_types::Result;
 
 /// A row of a view: its segment's position in the view, and its offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,5 +45,22 @@ impl Shard {
         });
         let places = places.collect();
         (view, places)
+    }
+
+    /// Which of some rows are the live version of their name, in a shard that has ended so many splits.
+    ///
+    /// # Errors
+    /// If a row could be missing although no write has ended it: `Unavailable` after another split,
+    /// and `Corrupt` if a segment is damaged.
+    pub fn are_live(&self, rows: &[Option<Source<'_>>], splits: u32) -> Result<Vec<bool>> {
+        let state = self.base.state.read();
+        self.base.check_all_rows(&self.base.view.load(), splits)?;
+        let is_live = |(block, row): Source<'_>| {
+            state.find(&block.name(row).into()).is_some_and(|place| {
+                let (live_block, live_row) = state.source(place);
+                live_block.versions.get(live_row) == block.versions.get(row)
+            })
+        };
+        Ok(rows.iter().map(|row| row.is_some_and(is_live)).collect())
     }
 }

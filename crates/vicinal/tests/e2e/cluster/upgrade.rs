@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use vicinal_client::{Client, Rows};
+use vicinal_client::proto::collections_client::CollectionsClient;
+use vicinal_client::{Client, Rows, proto};
 
 const NODES: usize = 3;
 
@@ -47,6 +48,27 @@ fn use_commands(rig: &Rig, programs: [&Path; 2], name: &str) {
     }
     rig.create(name.len() % NODES, name, 1);
     rig.until_whole();
+    retry_changes(rig, name);
+}
+
+/// A change that any node has made is not made again by another.
+fn retry_changes(rig: &Rig, collection: &str) {
+    for first in 0..NODES {
+        let alias = format!("{collection}{first}");
+        let request_id = format!("{alias:16}").into_bytes();
+        let request = proto::SetAliasRequest {
+            database: String::new(),
+            alias,
+            collection: collection.to_owned(),
+            options: Some(proto::WriteOptions { request_id, timeout_ms: 0 }),
+        };
+        for node in (first..NODES).chain(0..first) {
+            let mut stub = CollectionsClient::new(rig.channel(node));
+            let answer = rig
+                .until("an outcome", || rig.runtime.block_on(stub.set_alias(request.clone())).ok());
+            assert_eq!(answer.into_inner().previous, "", "first at {first}, then at {node}");
+        }
+    }
 }
 
 #[test]

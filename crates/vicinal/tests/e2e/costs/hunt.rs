@@ -1,11 +1,12 @@
 //! Grows each list, text and nesting of each request, and holds the server's memory and time against
 //! the request's size. The requests come from the schemas, so a new field is covered by itself.
 //!
-//! `make test` takes a sample, and `make hunt` all of them.
+//! `make test` takes a [sample](super::sample), and `make hunt` all of them.
 
 use super::grown_protobuf::{self, Grown};
 use super::lateness::Lateness;
 use super::neighbour::Neighbour;
+use super::sample::{self, Sample};
 use super::{PATIENCE, Small, grown_json, send_within};
 use serde_json::Value;
 use std::io::Write as _;
@@ -40,6 +41,7 @@ fn setting(name: &str, usual: usize) -> usize {
 
 /// Sends a sample of the requests. `send` fails if the answer tells of a fault in the server.
 fn hunt(
+    door: &str,
     mut small: Small,
     all: &[Grown],
     send: impl Fn(&Small, &str, Vec<u8>, Duration) -> Result<(), String>,
@@ -51,13 +53,13 @@ fn hunt(
     let mut neighbour = std::env::var_os("VICINAL_HUNT_EVERY").map(|_| Neighbour::default());
     let mut lateness = neighbour.as_ref().map(|_| Lateness::default());
     let say = |line: &str| writeln!(std::io::stderr(), "{line}").expect("somebody reads it");
-    let first = setting("PROPTEST_RNG_SEED", 0) % every;
-    let is_taken = |(at, of): &(usize, &Grown)| {
+    let sample = Sample::new(door, every as u64);
+    let is_taken = |of: &&Grown| {
         let is_named =
             |(path, name): &(&str, &str)| of.path.ends_with(path) && of.name.starts_with(name);
-        at % every == first || ALWAYS.iter().any(is_named)
+        sample.has(of) || ALWAYS.iter().any(is_named)
     };
-    for (_, Grown { path, name, make }) in all.iter().enumerate().filter(is_taken) {
+    for Grown { path, name, make } in all.iter().filter(is_taken) {
         small.declare();
         let request = make(size);
         let len = u32::try_from(request.len()).expect("a message");
@@ -87,15 +89,18 @@ fn hunt(
     say(&format!("one in {every} of {} requests; the most memory: {}", all.len(), most.1));
     neighbour.map(Neighbour::report).inspect(|report| say(report));
     lateness.map(Lateness::report).inspect(|report| say(report));
-    assert_eq!(findings, [""; 0]);
+    assert_eq!(findings, [""; 0], "with VICINAL_HUNT_SEED={}", sample.seed);
+    if sample.every == 1 && std::env::var("UPDATE").is_ok_and(|value| value == "1") {
+        sample::record(door, all);
+    }
 }
 
-fn hunt_grpc(descriptors: &[u8]) {
+fn hunt_grpc(door: &str, descriptors: &[u8]) {
     let (small, all) = (Small::start(), grown_protobuf::requests(descriptors));
     assert!(all.len() > 500, "{} requests", all.len());
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    hunt(small, &all, |small, path, message, timeout| {
+    hunt(door, small, &all, |small, path, message, timeout| {
         runtime.block_on(async {
             let mut grpc = tonic::client::Grpc::new(small.server.channel())
                 .max_decoding_message_size(usize::MAX);
@@ -115,9 +120,9 @@ fn hunt_grpc(descriptors: &[u8]) {
     });
 }
 
-fn hunt_http(small: Small, all: &[Grown]) {
+fn hunt_http(door: &str, small: Small, all: &[Grown]) {
     assert!(all.len() > 100, "{} requests", all.len());
-    hunt(small, all, |small, path, body, timeout| {
+    hunt(door, small, all, |small, path, body, timeout| {
         let line = path.split_once(' ').expect("a method and a path");
         match send_within(small.server.http_address(), line, &body, timeout) {
             (500, answer) => Err(answer),
@@ -132,24 +137,24 @@ pub(super) fn json_of((status, text): (u16, String)) -> Value {
 
 #[test]
 fn no_grown_request_of_grpc_costs_too_much() {
-    hunt_grpc(vicinal_api::DESCRIPTORS);
+    hunt_grpc("grpc", vicinal_api::DESCRIPTORS);
 }
 
 #[test]
 fn no_grown_request_of_milvus_costs_too_much() {
-    hunt_grpc(vicinal_milvus::proto::DESCRIPTORS);
+    hunt_grpc("milvus", vicinal_milvus::proto::DESCRIPTORS);
 }
 
 #[test]
 fn no_grown_request_of_http_costs_too_much() {
     let small = Small::start();
     let all = grown_json::requests(&json_of(small.send("GET", "/openapi.json", b"")));
-    hunt_http(small, &all);
+    hunt_http("http", small, &all);
 }
 
 #[test]
 fn no_grown_call_of_a_tool_costs_too_much() {
     let (small, list) = (Small::start(), br#"{"jsonrpc":"2.0","id":1,"method":"tools/list"}"#);
     let all = grown_json::tool_calls(&json_of(small.send("POST", "/mcp", list)));
-    hunt_http(small, &all);
+    hunt_http("mcp", small, &all);
 }

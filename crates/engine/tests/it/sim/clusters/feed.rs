@@ -8,6 +8,7 @@ use crate::crash::world::Row;
 use std::collections::BTreeMap;
 use vicinal_engine::{
     Changed, Changes, CollectionHandle, Consistency, Count, ExportPlace, FeedCursor, FeedStart,
+    FeedVersions,
 };
 use vicinal_types::{Cancel, Ids, NodeId, Result, ShardId, SlotRange};
 
@@ -95,7 +96,13 @@ impl World {
     fn read_page(&mut self, of: &CollectionHandle, part: &mut Part) -> Result<FeedCursor> {
         let start = part.cursor.clone().map_or(FeedStart::Since(0), FeedStart::After);
         let bytes_max = self.draw.pick(&[200, 2_000, 10_000]);
-        let asked = Changes { start, filter: None, columns: Vec::new(), bytes_max };
+        let asked = Changes {
+            start,
+            versions: FeedVersions::All,
+            filter: None,
+            columns: Vec::new(),
+            bytes_max,
+        };
         let page = at_once(|done| of.changes(asked, Cancel::never(), done))?;
         for change in page.changes {
             let rows: Vec<_> = match change.what {

@@ -132,7 +132,7 @@ fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result<T> {
 
 pub(super) fn search(part: &CollectionHandle, inquiry: Inquiry) -> Result<Found> {
     let never = Cancel::never();
-    match convert::search_in(part, inquiry)? {
+    match convert::search_in(part, inquiry, || part.search_memory(Cancel::never()))? {
         Asked::Vectors(search, None) => {
             convert::found_out(part, wait(|done| part.search(search, never, done))?, Duration::ZERO)
         }
