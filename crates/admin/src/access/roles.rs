@@ -22,6 +22,8 @@ Examples:
 The grant replaces one with the same right and scope, and so does its row rule. It holds from the
 next request on.";
 
+const WITH_HISTORY: &str = " with their history";
+
 /// The commands of `vicinal roles`.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
@@ -81,9 +83,15 @@ pub struct GrantArgs {
 enum Rows<'a> {
     Where(&'a str),
     All,
-    AllWithHistory,
     /// All rows, which may be an oversight.
     Unsaid,
+}
+
+/// The versions of rows that a grant shows in the feed of changes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Versions {
+    Live,
+    All,
 }
 
 /// Runs the command.
@@ -93,11 +101,10 @@ pub fn run(command: &Command) -> Result<(), Failure> {
             Command::Grant { args, rows, all_rows, history } => {
                 let rows = match rows {
                     Some(rule) => Rows::Where(rule),
-                    None if *history => Rows::AllWithHistory,
                     None if *all_rows => Rows::All,
                     None => Rows::Unsaid,
                 };
-                grant(args, rows).await?;
+                grant(args, rows, if *history { Versions::All } else { Versions::Live }).await?;
             }
             Command::Revoke(args) => {
                 let (role, right) = (args.role.clone(), args.right.into());
@@ -121,7 +128,7 @@ pub fn run(command: &Command) -> Result<(), Failure> {
     })
 }
 
-async fn grant(args: &GrantArgs, rows: Rows<'_>) -> Result<(), Failure> {
+async fn grant(args: &GrantArgs, rows: Rows<'_>, versions: Versions) -> Result<(), Failure> {
     let client = args.connection.connect().await?;
     let is_asked =
         rows == Rows::Unsaid && std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
@@ -132,21 +139,25 @@ async fn grant(args: &GrantArgs, rows: Rows<'_>) -> Result<(), Failure> {
     let new = proto::Grant { right: args.right.into(), scope: args.scope(), rows: rule };
     let request = proto::GrantRightRequest { role: args.role.clone(), grant: Some(new.clone()) };
     let had_history = has_history(&client, args).await?;
-    let mut answer = match rows {
-        Rows::AllWithHistory => client.grant_with_history(request).await?,
-        Rows::Where(_) | Rows::All | Rows::Unsaid => client.grant_reviewed(request).await?,
+    let mut answer = match versions {
+        Versions::All => client.grant_with_history(request).await?,
+        Versions::Live => client.grant_reviewed(request).await?,
     };
     let mut granted = rows_words(&new);
-    if rows == Rows::AllWithHistory || had_history {
+    if versions == Versions::All || had_history {
         if has_history(&client, args).await? {
-            granted.push_str(" with their history");
+            granted.push_str(WITH_HISTORY);
+        } else if versions == Versions::All {
+            answer.warnings.push("the server is too old to know --history".to_owned());
         } else {
-            answer.warnings.push(
-                "the grant is without history; that needs --history, and a server with feature level 17".to_owned(),
-            );
+            answer
+                .warnings
+                .push("the role has lost the history; give --history to keep it".to_owned());
         }
     }
-    let before = answer.replaced.as_ref().map(|old| format!("; before: {}", rows_words(old)));
+    let history = if had_history { WITH_HISTORY } else { "" };
+    let before =
+        answer.replaced.as_ref().map(|old| format!("; before: {}{history}", rows_words(old)));
     let (role, before) = (&args.role, before.unwrap_or_default());
     let words = args.words();
     output::note(format_args!("granted {words} to role `{role}`: {granted}{before}"));

@@ -68,7 +68,14 @@ impl Sessions {
     pub(super) fn end_all(&self, now_us: u64) -> Result<()> {
         let mut secrets = SessionSecrets::default();
         secrets.renew(now_us)?;
-        self.engine.set_session_secrets(Secrets { version: self.version(), text: secrets.encode() })
+        // It is repeated only if another change of the secrets came first.
+        loop {
+            let next = Secrets { version: self.version(), text: secrets.encode() };
+            match self.engine.set_session_secrets(next) {
+                Err(error) if error.kind() == ErrorKind::Conflict => self.engine.catch_up()?,
+                outcome => return outcome,
+            }
+        }
     }
 
     fn version(&self) -> u64 {

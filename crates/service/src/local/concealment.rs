@@ -1,4 +1,4 @@
-//! Removes figures about hidden rows from the answers to a caller with a row rule.
+//! Removes figures about hidden rows from the answers to a caller with a row rule, or without the history.
 
 use crate::convert::Found;
 use vicinal_api::v1;
@@ -16,6 +16,24 @@ pub(super) fn description(
         aliases,
         fully_indexed,
         ..Default::default()
+    }
+}
+
+/// Leaves out the values that an index has counted, where some may be of deleted or expired rows.
+pub(super) fn ended_values(answer: &mut v1::DescribeCollectionResponse) {
+    let Some(spec) = &answer.spec else { return };
+    let has_ttl = spec.ttl.is_some();
+    let is_json = |name: &str| {
+        spec.columns
+            .iter()
+            .any(|column| column.name == name && column.r#type() == v1::ScalarType::Json)
+    };
+    let segments = answer.segments.iter_mut().filter(|segment| has_ttl || segment.deleted_rows > 0);
+    for index in segments.flat_map(|segment| &mut segment.indexes) {
+        index.spread = None;
+        if is_json(&index.column) {
+            index.reason = "its paths are left out, since some may be of deleted rows".to_owned();
+        }
     }
 }
 

@@ -101,9 +101,8 @@ impl Local {
         collection: CollectionHandle,
         request: v1::ChangesRequest,
     ) -> Result<v1::ChangesResponse> {
-        let object = Object::Collection(&collection.database, &collection.spec.name);
-        let has_history = call.principal().has_history(object);
-        let versions = if has_history { FeedVersions::All } else { FeedVersions::Live };
+        let versions =
+            if has_history(call, &collection) { FeedVersions::All } else { FeedVersions::Live };
         let asked = convert::changes_in(request, &collection, versions, self.message_bytes)?;
         let page = self.called_back(call, &cancel, |done| {
             collection.changes(asked, cancel.cancel().clone(), done)
@@ -166,7 +165,10 @@ impl Local {
         collection: CollectionHandle,
         _: v1::DescribeCollectionRequest,
     ) -> Result<v1::DescribeCollectionResponse> {
-        let answer = convert::description_out(collection.describe()?);
+        let mut answer = convert::description_out(collection.describe()?);
+        if !has_history(call, &collection) {
+            concealment::ended_values(&mut answer);
+        }
         if collection.row_rule().is_none() {
             return Ok(answer);
         }
@@ -183,4 +185,8 @@ impl Local {
     ) -> Result<v1::CollectionStats> {
         collection.stats().map(convert::collection_stats_out)
     }
+}
+
+fn has_history(call: &Call, collection: &CollectionHandle) -> bool {
+    call.principal().has_history(Object::Collection(&collection.database, &collection.spec.name))
 }

@@ -102,7 +102,8 @@ async fn simultaneous_first_sign_ins_count_on_all_nodes_until_one_ends_them() {
                 assert_eq!(counts(cluster.node(at), cookie).await, is_valid, "node {at}");
             }
         }
-        webs[1].rpc("Access/EndSessions", json!({})).await.ok();
+        let end = async |at: usize| webs[at].rpc("Access/EndSessions", json!({})).await.ok();
+        tokio::join!(end(0), end(1), end(1));
     }
 }
 

@@ -187,10 +187,9 @@ async fn ask(it: &Guarded, key: &str, door: &Door, request: &Value) -> Seen {
 async fn findings(it: &Guarded, key: &str, calls: &[Call]) -> Vec<String> {
     let table = table();
     let is_in = |list: &str, name: &str| table[list].as_array().unwrap().contains(&json!(name));
-    let is_ruled = it.with_key(key).await.who_am_i().await.unwrap().caller == "key:ruled";
     let mut findings = Vec::new();
     for Call { name, door } in calls {
-        let is_denied = is_in("denied", name) || is_ruled && is_in("denied under a row rule", name);
+        let is_denied = is_in("denied", name);
         let requests = table["requests"][name].as_array().cloned();
         let Some(requests) = requests.or(is_denied.then(|| vec![json!({})])) else {
             findings.push(format!("{name} is not in withdrawn.json"));
@@ -225,6 +224,8 @@ async fn check(between: &str) {
     let it = Guarded::start(Arc::new(SystemClock), |config| {
         config.mcp.enabled = true;
         config.mcp.writes = true;
+        // A merge would take the withdrawn rows out of the indexes and statistics.
+        config.flush.compaction = false;
     })
     .await;
     let admin = it.web("boss", on(Right::Admin, "*")).await;
