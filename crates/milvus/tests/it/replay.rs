@@ -69,7 +69,14 @@ fn lasting(rpc: &str, answer: Bytes) -> String {
         }
         "DescribeCollection" => {
             let described = DescribeCollectionResponse::decode(answer).unwrap();
-            format!("{:?}", (described.status, described.schema, described.consistency_level))
+            format!(
+                "{:?}",
+                (
+                    described.status.map(without_facts),
+                    described.schema,
+                    described.consistency_level
+                )
+            )
         }
         "DescribeIndex" => {
             let DescribeIndexResponse { status, index_descriptions } =
@@ -77,7 +84,7 @@ fn lasting(rpc: &str, answer: Bytes) -> String {
             let indexes = index_descriptions
                 .into_iter()
                 .map(|index| (index.index_name, index.field_name, index.params));
-            format!("{status:?} {:?}", Vec::from_iter(indexes))
+            format!("{:?} {:?}", status.map(without_facts), Vec::from_iter(indexes))
         }
         // Other answers start with their status, or are one.
         _ => match HasStatus::decode(answer.clone()) {
@@ -85,6 +92,11 @@ fn lasting(rpc: &str, answer: Bytes) -> String {
             Ok(_) | Err(_) => Status::decode(answer).unwrap().reason,
         },
     }
+}
+
+/// Our own fields of a failure are a map without an order, and the stock clients do not decide by them.
+fn without_facts(status: Status) -> Status {
+    Status { extra_info: Default::default(), ..status }
 }
 
 #[derive(Message)]
