@@ -38,7 +38,7 @@ help: ## Lists these commands
 deps: ## Installs what building needs (compilers, hwloc, udev, pkg-config, Python, the pinned Rust)
 	@deploy/install-deps.sh
 
-build: ## Builds an optimised binary, and again in minutes after an edit
+build: ## Builds an optimised binary
 	@deploy/say-duration.sh build
 	@deploy/install-deps.sh
 	cargo build --release --workspace --bins --locked
@@ -245,7 +245,7 @@ image-gpu: ## Builds the image for GPU nodes (IMAGE=vicinal, -gpu is added)
 kubernetes: ## Writes deploy/kubernetes.yaml from the Helm chart (Helm from conda-forge)
 	deploy/check-kubernetes.sh --write
 
-kubernetes-check: program ## Checks the chart against the schemas of Kubernetes, and with three real servers
+kubernetes-check: program ## Checks the chart against a real API server, and with three real servers
 	deploy/check-kubernetes.sh $(TESTED)
 
 dashboards-check: program ## Checks the alerts and the dashboard with a real Prometheus (Debian's, if missing)

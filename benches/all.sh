@@ -25,7 +25,7 @@ figure() { field "$1" <"$scratch/figures"; }
 load() {
     "$vicinal" bench load -c sift1m --query "$query" --truth "$truth" --seconds "$2" --json \
         "${@:3}" >"$scratch/figures"
-    printf '| %s | %.3f | %.0f | %.0f | %.0f | %.0f |\n' "$1" "$(figure recall)" "$(figure qps)" \
+    printf '| %s | %s | %.0f | %.0f | %.0f | %.0f |\n' "$1" "$(recall_in "$scratch/figures")" "$(figure qps)" \
         "$(figure server_cpu_us_per_query)" "$(figure p50_us)" "$(figure p99_us)"
 }
 

@@ -54,7 +54,7 @@ for effort in $efforts; do
     say "load at effort $effort"
     "$vicinal" bench load --collection "$name" --query "$query" --truth "$truth" \
         --k 10 --effort "$effort" --clients "$clients" --seconds "$seconds_each" --json >"$scratch/load"
-    row "$clients clients, effort $effort" "recall@10 $(field recall <"$scratch/load"), $(
+    row "$clients clients, effort $effort" "recall@10 $(recall_in "$scratch/load"), $(
         field qps <"$scratch/load") queries/s, p50 $(field p50_us <"$scratch/load") µs, p99 $(
         field p99_us <"$scratch/load") µs"
 done

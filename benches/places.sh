@@ -17,7 +17,7 @@ source "$here/stage.sh"
 set_stage sift1m.base.u8.npy
 find_base sift1m
 install_python "$1/venv" "$here/places/requirements.txt"
-measure=("$1/venv/bin/python" -B "$here/places/distances.py")
+measure=(env "PYTHONPATH=$here/vectors" "$1/venv/bin/python" -B "$here/places/distances.py")
 "${measure[@]}" make "$scratch" "$base" "$datasets/sift1m.query.u8.npy"
 start data
 "$vicinal" import -c rows --metric l2 --columns "$scratch/rows.csv" --wait-indexed "$scratch/rows.npy" >&2

@@ -92,6 +92,14 @@ settle() {
 # Prints one value of JSON on standard input.
 field() { tr -d '\n' | sed -n 's/.*"'"$1"'": *"\{0,1\}\([^",}]*\).*/\1/p'; }
 
+# Prints the recall in the JSON file $1, with the shares of bad answers if the program counts them.
+recall_in() {
+    printf '%.3f' "$(field recall <"$1")"
+    grep -q below_0_8 "$1" || return 0
+    awk -v poor="$(field below_0_8 <"$1")" -v lost="$(field below_0_5 <"$1")" \
+        'BEGIN { printf " (%.1f%% < 0.8, %.1f%% < 0.5)", 100 * poor, 100 * lost }'
+}
+
 # Prints the day, the cores and the program.
 setting() { printf '%s, %s cores, %s' "$(date -u +%F)" "$(nproc)" "$("$vicinal" --version)"; }
 

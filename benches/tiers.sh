@@ -13,4 +13,4 @@ tools=$("$tree/deploy/python-env.sh" python-bench "$tree/benches/python/requirem
 wheels=("${CARGO_TARGET_DIR:-$tree/target}"/release/dist/*.whl)
 "$tools/bin/pip" install --quiet --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
 export VICINAL=${VICINAL:-${CARGO_TARGET_DIR:-$tree/target}/release/vicinal}
-"$tools/bin/python" "$tree/benches/python/tiers.py" "$@"
+PYTHONPATH=$tree/benches/vectors "$tools/bin/python" "$tree/benches/python/tiers.py" "$@"

@@ -42,8 +42,8 @@ print(indexes[0]["index"], "|", round(sum(index["bytes"] for index in indexes) /
     # The server learns the recall of real queries first.
     search "$1"
     search "$1"
-    printf '| %s | %s | %s | %.3f | %.0f |\n' "$1" "$index" "$((built / 1000000))" \
-        "$(field recall <"$scratch/load")" "$(field server_cpu_us_per_query <"$scratch/load")"
+    printf '| %s | %s | %s | %s | %.0f |\n' "$1" "$index" "$((built / 1000000))" \
+        "$(recall_in "$scratch/load")" "$(field server_cpu_us_per_query <"$scratch/load")"
     stop
     rm -rf "$VICINAL_STORAGE__DIRECTORY"
 }

@@ -51,7 +51,7 @@ searches() {
         --clients "$clients" --seconds "$2" --rounds 1 --json >"$scratch/searches"
     grep '"unfiltered"' "$scratch/searches" >"$scratch/search"
     qps=$(field qps <"$scratch/search")
-    printf '| %s | %.3f | %.0f | %.0f |\n' "$1" "$(field recall <"$scratch/search")" "$qps" \
+    printf '| %s | %s | %.0f | %.0f |\n' "$1" "$(recall_in "$scratch/search")" "$qps" \
         "$(disk "$where")e-6"
 }
 

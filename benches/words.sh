@@ -19,6 +19,6 @@ wheels=("${CARGO_TARGET_DIR:-$tree/target}"/release/dist/*.whl)
 "$tools/bin/pip" install --quiet --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
 [[ -z ${VICINAL:-} ]] || export VICINAL_PROGRAM=$VICINAL
 if [[ ${1:-} == pruned ]]; then
-    exec "$tools/bin/python" -u "$tree/benches/words/word_pruning.py" "${@:2}"
+    PYTHONPATH=$tree/benches/vectors exec "$tools/bin/python" -u "$tree/benches/words/word_pruning.py" "${@:2}"
 fi
 "$tools/bin/python" -u "$tree/benches/words/word_costs.py" "$@"

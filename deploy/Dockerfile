@@ -28,11 +28,12 @@ RUN cargo build --profile dist --workspace --bins --locked \
 
 FROM debian:12-slim
 # Without certificate authorities no bucket can be opened.
+# The folders have the group 0, because OpenShift runs an image as any user of that group.
 RUN apt-get update -qq \
     && apt-get install -y -qq --no-install-recommends ca-certificates libhwloc15 \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /data --shell /usr/sbin/nologin vicinal \
-    && install -d -o 10001 -g 10001 -m 0700 /data /backups
+    && install -d -o 10001 -g 0 -m 0770 /data /backups
 COPY --from=build /src/target/dist/vicinal /usr/bin/vicinal
 COPY configs/vicinal.yaml /etc/vicinal/vicinal.yaml
 ENV VICINAL_STORAGE__DIRECTORY=/data \

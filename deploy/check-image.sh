@@ -142,17 +142,18 @@ wait_healthy() {
     return 1
 }
 
-# The final stage's start, health check and stop, as its user, in a clean place.
+# The final stage's start, health check and stop, as the user $1, in a clean place.
 run_final_stage() {
-    local user root="$scratch/root" port http code=0
-    user=$(final USER)
+    local user=$1 root="$scratch/root" port http code=0 rights
+    read -r -a rights <<<"$(sed -n 's,.* install -d \(.*\) /data .*,\1,p' <<<"$final_stage")"
+    rm -rf "$root/data"
     as_user=()
     chmod 0755 "$scratch"
     mkdir -p "$root/usr/bin" "$root/etc/vicinal"
     install -m 0755 "$binary" "$root/usr/bin/vicinal"
     install -m 0644 configs/vicinal.yaml "$root/etc/vicinal/vicinal.yaml"
     if ((EUID == 0)) && command -v setpriv >/dev/null; then
-        install -d -o "${user%:*}" -g "${user#*:}" -m 0700 "$root/data"
+        install -d "${rights[@]}" "$root/data"
         as_user=(setpriv --reuid "${user%:*}" --regid "${user#*:}" --clear-groups --no-new-privs)
     else
         install -d -m 0700 "$root/data"
@@ -167,8 +168,8 @@ run_final_stage() {
     # Without the word of its owner it must not listen to everybody.
     if "${as_user[@]}" env -i "${settings[@]}" timeout 20 "${command[@]}" >"$scratch/refused" 2>&1; then
         fail "the server listens beyond loopback without VICINAL_SERVER__INSECURE"
-    elif ! grep -qi insecure "$scratch/refused"; then
-        fail "refusing to listen beyond loopback, the server should name server.insecure; it said: $(tail -n 3 "$scratch/refused")"
+    elif ! grep -q VICINAL_SERVER__INSECURE=true "$scratch/refused"; then
+        fail "refusing to listen beyond loopback, the server should name its variable; it said: $(tail -n 3 "$scratch/refused")"
     fi
 
     settings+=(VICINAL_SERVER__INSECURE=true)
@@ -180,7 +181,21 @@ run_final_stage() {
     wait "$server" || code=$?
     server=
     ((code == 0)) || fail "after SIGTERM the server ended with $code: $(tail -n 5 "$scratch/log")"
-    say "starts, answers its health check and stops in a clean directory"
+    say "starts, answers its health check and stops in a clean directory, for $user"
+}
+
+# A mounted folder of another user is refused with both users and the way out, and so is a new one in it.
+check_foreign_folder() {
+    local folder said user=$1
+    ((${#as_user[@]} > 0)) || { echo "SKIPPED a folder of another user: that needs root and setpriv"; return; }
+    install -d -o 1234 -g 1234 -m 0755 "$scratch/foreign"
+    for folder in "$scratch/foreign" "$scratch/foreign/new"; do
+        said=$("${as_user[@]}" env -i "VICINAL_STORAGE__DIRECTORY=$folder" VICINAL_SERVER__ADDRESS=127.0.0.1:0 \
+            VICINAL_HTTP__ADDRESS=127.0.0.1:0 timeout 90 "$scratch/root/usr/bin/vicinal" serve 2>&1) \
+            && fail "the server starts in a folder of another user"
+        [[ $said == *"runs as user ${user%:*}"*"belongs to user 1234"*chown* ]] || fail "a folder of another user gives: $said"
+    done
+    say "explains a folder of another user"
 }
 
 check_build_context
@@ -188,4 +203,6 @@ check_declarations
 check_authorities
 check_libraries
 check_nvrtc
-run_final_stage
+run_final_stage 1000650000:0 # as OpenShift does
+run_final_stage "$(final USER)"
+check_foreign_folder "$(final USER)"

@@ -1,21 +1,30 @@
 #!/usr/bin/env bash
-# Checks the Helm chart without a Kubernetes, or writes deploy/kubernetes.yaml from it.
+# Checks the Helm chart, or writes deploy/kubernetes.yaml from it.
 #
 #   deploy/check-kubernetes.sh PROGRAM    the Python module must lie beside it
 #   deploy/check-kubernetes.sh --write
 #
-# It installs Helm from conda-forge into the target folder, unless HELM names a program.
+# It installs Helm and Kubernetes from conda-forge into the target folder. Instead, HELM may name a program,
+# and KUBERNETES a folder with etcd, kube-apiserver, kube-controller-manager and kubectl.
 set -euo pipefail
 program=$(realpath -m -- "${1:?give the program vicinal, or --write}")
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-version=4.2.0
-home=$(realpath -m "${CARGO_TARGET_DIR:-target}/helm-$version")
-if [[ -z ${HELM:-} && ! -x $home/bin/helm ]]; then
-    command -v micromamba >/dev/null || { echo "install micromamba, or name Helm $version in HELM" >&2; exit 1; }
-    micromamba create --yes --quiet --prefix "$home" --override-channels --channel conda-forge "kubernetes-helm=$version"
-fi
-export HELM=${HELM:-$home/bin/helm} PYTHONDONTWRITEBYTECODE=1
+# installed FOLDER PACKAGE...: prints the folder of the packages' programs. An installation that was cut off begins anew.
+installed() {
+    local home
+    home=$(realpath -m "${CARGO_TARGET_DIR:-target}/$1")
+    if [[ ! -f $home/stamp || $(<"$home/stamp") != "$*" ]]; then
+        command -v micromamba >/dev/null || { echo "install micromamba, or name ${*:2} as the head of $0 says" >&2; exit 1; }
+        rm -rf "$home"
+        micromamba create --yes --quiet --prefix "$home" --override-channels --channel conda-forge "${@:2}" >&2 || exit
+        echo "$*" >"$home/stamp"
+    fi
+    echo "$home/bin"
+}
+
+HELM=${HELM:-$(installed helm-4.2.0 kubernetes-helm=4.2.0)/helm}
+export HELM PYTHONDONTWRITEBYTECODE=1
 
 # shellcheck disable=SC2016
 file='# Made from deploy/chart by `make kubernetes`. docs/kubernetes.md shows the Secrets that it needs.'
@@ -28,6 +37,9 @@ diff deploy/kubernetes.yaml - <<<"$file" || { echo 'deploy/kubernetes.yaml is st
 
 python=$(deploy/python-env.sh kubernetes deploy/kubernetes-requirements.txt)/bin/python
 "$python" deploy/check_chart.py "$program" objects
+
+KUBERNETES=${KUBERNETES:-$(installed kubernetes-1.34.3 etcd=3.4.16 kubernetes-server=1.34.3 kubernetes-client=1.34.3)}
+"$python" deploy/check_installs.py "$KUBERNETES"
 
 # With a network and an /etc/hosts of their own, the servers keep the chart's names and ports.
 apart=(unshare --net --mount --map-root-user)

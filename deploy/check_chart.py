@@ -52,8 +52,8 @@ def render(values: object, name: str = "vicinal") -> list[Any]:
     return list(yaml.safe_load_all(text))
 
 
-def one(objects: list[Any], kind: str) -> Any:
-    [found] = [item for item in objects if item["kind"] == kind]
+def one(objects: list[Any], kind: str, name: str | None = None) -> Any:
+    [found] = [item for item in objects if item["kind"] == kind and name in (None, item["metadata"]["name"])]
     return found
 
 
@@ -69,7 +69,9 @@ class Pod:
         volumes = {volume["name"]: volume for volume in self.spec["volumes"]}
         volumes |= {claim["metadata"]["name"]: {} for claim in owner["spec"].get("volumeClaimTemplates", [])}
         for mount in self.container["volumeMounts"]:
-            self.places[mount["mountPath"]] = str(Path(self.name, mount["name"]).absolute())
+            claim = volumes[mount["name"]].get("persistentVolumeClaim")
+            folder = Path("claims", claim["claimName"]) if claim else Path(self.name, mount["name"])
+            self.places[mount["mountPath"]] = str(folder.absolute())
         for mount in self.container["volumeMounts"]:
             folder, volume = Path(self.places[mount["mountPath"]]), volumes[mount["name"]]
             folder.mkdir(parents=True, exist_ok=True)
@@ -78,8 +80,7 @@ class Pod:
                     (folder / file.name).unlink(missing_ok=True)
                     Path(shutil.copy(file, folder)).chmod(volume["secret"]["defaultMode"])
             if "configMap" in volume:
-                assert volume["configMap"]["name"] == one(objects, "ConfigMap")["metadata"]["name"]
-                for name, text in one(objects, "ConfigMap")["data"].items():
+                for name, text in one(objects, "ConfigMap", volume["configMap"]["name"])["data"].items():
                     (folder / name).write_text(self.here(text))
         fields = {"metadata.name": self.name, "metadata.namespace": "default"}
         fields["metadata.labels['topology.kubernetes.io/zone']"] = f"zone-{number}"
@@ -115,13 +116,31 @@ def check_values(values: Any) -> None:
         if item["kind"] not in ("Certificate", "PodMonitor", "PrometheusRule"):
             for version in ("1.27", "1.37"):
                 kubernetes_validate.validate(item, version, strict=True)
-    for number in (0, 1):
+    for number in (1, 2):
         pod = Pod(objects, number)
         settings = yaml.safe_load(run(*pod.command, "--check", env=pod.env))
-        every_s = values.get("snapshots", {}).get("everySeconds", 0) if number == 0 else 0
+        every_s = values.get("snapshots", {}).get("everySeconds", 0) if number < 2 else 0
         assert settings["snapshots"]["every_s"] == every_s, settings["snapshots"]
         pause_s = int(pod.container["lifecycle"]["preStop"]["exec"]["command"][1])
         assert pod.spec["terminationGracePeriodSeconds"] > pause_s + 2 + settings["server"]["shutdown_grace_ms"] / 1000
+
+
+def key_pod(objects: list[Any]) -> Any:
+    return yaml.safe_load(one(objects, "ConfigMap", "vicinal-admin-key")["data"]["pod"])
+
+
+def check_pod_values(objects: list[Any], values: Any) -> None:
+    node, job = (one(objects, kind)["spec"]["template"] for kind in ("StatefulSet", "Job"))
+    for pod in (node, job, key_pod(objects)):
+        assert pod["metadata"]["labels"].items() > values["podLabels"].items()
+        assert pod["spec"]["priorityClassName"] == values["priorityClassName"]
+        assert pod["spec"]["affinity"]["nodeAffinity"] == values["affinity"]["nodeAffinity"]
+        assert pod["spec"]["securityContext"].items() > values["podSecurityContext"].items()
+        assert "fsGroup" not in pod["spec"]["securityContext"]
+    assert "podAntiAffinity" in node["spec"]["affinity"]
+    assert job["metadata"]["annotations"] == values["job"]["podAnnotations"]
+    [key] = job["spec"]["containers"]
+    assert key["command"] == ["sleep", "900"] and key["resources"] == values["job"]["resources"]
 
 
 def check_objects() -> None:
@@ -139,7 +158,8 @@ def check_objects() -> None:
     assert {field: spec[field] for field in CASES["fixed"]} == CASES["fixed"], "no cluster could take this upgrade"
 
     objects = render(CASES["right"]["most"])
-    names = re.findall(r"DNS:([\w.*-]+)", shown("openssl"))
+    check_pod_values(objects, CASES["right"]["most"])
+    names = re.findall(r"DNS:([\w.*-]+)", shown("names="))
     assert one(objects, "Certificate")["spec"]["dnsNames"] == [*names, "db.example.com"]
     policy = one(objects, "NetworkPolicy")["spec"]
     [peers] = [rule["from"] for rule in policy["ingress"] if {"port": 7880} in rule["ports"]]
@@ -176,6 +196,7 @@ def check_clients(objects: list[Any], pods: list[Pod]) -> None:
     nodes = json.loads(client("cluster status --wait whole --nodes 3 --json"))["nodes"]
     assert sorted(node["zone"] for node in nodes) == ["given", "zone-1", "zone-2"], nodes
     for node in nodes:
+        assert node["client_address"].startswith(f"{node['name']}.vicinal-peers."), node
         assert client("count -c a --consistency strong", node["client_address"]).split()[0] == "1"
 
     Path("secrets/vicinal-metrics").mkdir()
@@ -198,17 +219,21 @@ def check_servers() -> None:
         until("live pods", lambda: all(pod.passes("livenessProbe") for pod in pods))
         assert not any(pod.passes("readinessProbe") for pod in pods), "no cluster is founded yet"
         run(*job.command, env=job.env)
-        shutil.copy(job.here("/admin/admin.key"), ".")
+        run(*job.spec["containers"][0]["command"])
+        [volume] = key_pod(objects)["spec"]["volumes"]
+        shutil.copy(Path("claims", volume["persistentVolumeClaim"]["claimName"], "admin.key"), ".")
         until("ready pods", lambda: all(pod.passes("readinessProbe") for pod in pods))
         check_clients(objects, pods)
         first = "vicinal-0.vicinal-peers.default.svc:7878"
         until("a backup", lambda: re.search(r'["/]a"', client("snapshot list --json", first)))
-        assert [any(Path(pod.here("/backups")).rglob("*/*")) for pod in pods] == [True, False, False]
 
         run(*pods[0].container["lifecycle"]["preStop"]["exec"]["command"])
         servers[0].terminate()
         assert servers[0].wait(pods[0].spec["terminationGracePeriodSeconds"]) == 0
         assert client("count -c a --consistency strong").split()[0] == "1"
+        create = 'db.create("later", vector=vicinal.Vector(2, metric="l2"))'
+        run(sys.executable, "-c", shown("import") + create, env={"VICINAL_KEY_FILE": "admin.key"})
+        until("a backup without the first pod", lambda: re.search(r'["/]later"', client("snapshot list --json")))
         servers[0] = pods[0].start()
         until("the pod's return", lambda: pods[0].passes("readinessProbe"))
     except Exception:
@@ -218,7 +243,7 @@ def check_servers() -> None:
         for server in servers:
             server.kill()
             server.wait()
-    print("kubernetes: three servers answer the manual's clients over TLS, and the first takes backups")
+    print("kubernetes: three servers answer the manual's clients over TLS, and backups go on without the first")
 
 
 def prepare(program: Path) -> None:
@@ -230,7 +255,7 @@ def prepare(program: Path) -> None:
     Path("bin/vicinal").symlink_to(program)
     shutil.copytree(DEPLOY.parent / "clients/python/vicinal", "vicinal")
     shutil.copy(program.with_name("libvicinal_python.so"), "vicinal/_native.so")
-    run("sh", "-ec", shown("openssl"))
+    run("sh", "-ec", shown("names="))
     cluster, certificate = {"cluster": run("vicinal", "cluster", "secret")}, Path("tls.crt").read_text()
     tls = {"tls.crt": certificate, "ca.crt": certificate, "tls.key": Path("tls.key").read_text()}
     secrets = dict.fromkeys(["vicinal", "db", "shared"], cluster) | dict.fromkeys(["vicinal-tls", "db-tls", "issued"], tls)

@@ -20,6 +20,14 @@ right:
     env: [{name: AWS_REGION, value: eu-west-1}]
     nodeSelector: {disk: ssd}
     tolerations: [{key: database, operator: Exists}]
+    openShift: true
+    podLabels: {azure.workload.identity/use: "true"}
+    podSecurityContext: {runAsUser: 1000650000}
+    priorityClassName: database
+    affinity:
+      nodeAffinity:
+        requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: Exists}]}]}
+    job: {resources: {limits: {memory: 1Gi}}, podAnnotations: {linkerd.io/inject: disabled}, keySeconds: 900, keepSeconds: 2592000}
   servers:
     stopPauseSeconds: 1
     config: {metrics: {open_on_loopback: false}}
@@ -33,6 +41,10 @@ right:
 wrong:
   replicaCount.*not allowed: {replicaCount: 3}
   replicas.*64: {replicas: 65}
+  removedDownTo differs: {removedDownTo: 1}
+  remove it from podLabels: {podLabels: {app.kubernetes.io/name: shop}}
+  must begin with a letter: {fullnameOverride: 1st}
+  condition. vicinal.enabled: {enabled: false}
   storage.size: {storage: {size: 20GB}}
   snapshots.store.*s3: {snapshots: {store: bucket}}
   zones.ofPods: {zones: {ofPods: [a b]}}

@@ -29,7 +29,7 @@ services:
       VICINAL_CLUSTER__ADVERTISE: node-1:7880
       # The address that clients are told. Use node-1:7878 for clients in this network.
       VICINAL_CLUSTER__ADVERTISE_CLIENT: 127.0.0.1:7878
-      # Only one node takes the backups.
+      # One of two nodes takes the backups, and the other stands in.
       VICINAL_SNAPSHOTS__EVERY_S: "3600"
     ports: ["127.0.0.1:7878:7878", "127.0.0.1:7879:7879"]
     volumes: ["node-1:/data", "backups:/backups"]
@@ -40,6 +40,7 @@ services:
       <<: *environment
       VICINAL_CLUSTER__ADVERTISE: node-2:7880
       VICINAL_CLUSTER__ADVERTISE_CLIENT: 127.0.0.1:7888
+      VICINAL_SNAPSHOTS__EVERY_S: "3600"
     ports: ["127.0.0.1:7888:7878", "127.0.0.1:7889:7879"]
     volumes: ["node-2:/data", "backups:/backups"]
 

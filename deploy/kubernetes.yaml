@@ -28,6 +28,49 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
 ---
+# A pod that you start to read that key with `kubectl exec`. So the key never appears in a log.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: vicinal-admin-key
+  labels: {app.kubernetes.io/name: vicinal}
+data:
+  pod: |
+    apiVersion: v1
+    kind: Pod
+    metadata:
+      name: vicinal-admin-key
+      labels:
+        app.kubernetes.io/component: key
+        app.kubernetes.io/name: vicinal
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 1
+      # Otherwise the services become variables that begin with VICINAL_, as settings do.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: key
+          image: vicinal
+          imagePullPolicy: IfNotPresent
+          resources: {"limits":{"cpu":"250m","memory":"256Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command: [sleep, "900"]
+          volumeMounts:
+            - {name: admin, mountPath: /admin, readOnly: true}
+      volumes:
+        - name: admin
+          persistentVolumeClaim: {claimName: vicinal-admin}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -87,6 +130,7 @@ kind: StatefulSet
 metadata:
   name: vicinal
   labels: {app.kubernetes.io/name: vicinal}
+  annotations: {vicinal/chart: vicinal} # Tells two clusters of one release apart.
 spec:
   serviceName: vicinal-peers
   replicas: 3
@@ -99,7 +143,9 @@ spec:
     matchLabels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
+      labels:
+        app.kubernetes.io/component: node
+        app.kubernetes.io/name: vicinal
       annotations:
         # A server reads its settings only at the start, so a change must replace the pods.
         checksum/config: "21bcbfac85542cf808e46c9f1ab8f3ecd814107cb1adad615516bd6a9cd4f998"
@@ -110,10 +156,11 @@ spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
-        runAsNonRoot: true
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -132,12 +179,13 @@ spec:
         - name: vicinal
           image: vicinal
           imagePullPolicy: IfNotPresent
-          # All pods of a StatefulSet get the same variables, but only one may take the backups.
+          # All pods of a StatefulSet get the same variables, but only two get the schedule of backups.
+          # One stands in for the other. Several stand-ins would all begin at the same moment.
           command:
             - sh
             - -c
             - |
-              if [ "$POD" = vicinal-0 ] && [ -n "$VICINAL_SNAPSHOTS__STORE" ]; then
+              if [ "${POD##*-}" -lt 2 ] && [ -n "$VICINAL_SNAPSHOTS__STORE" ]; then
                 export VICINAL_SNAPSHOTS__EVERY_S=3600
               fi
               exec vicinal "$@"
@@ -223,48 +271,61 @@ kind: Job
 metadata:
   name: vicinal-init
   labels: {app.kubernetes.io/name: vicinal}
+  # Otherwise Argo CD and Flux would miss the job once it is deleted, and start it again and again.
+  annotations:
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
+    helm.toolkit.fluxcd.io/driftDetection: disabled
 spec:
   backoffLimit: 20
   # A job cannot be changed, so a finished one would be in the way of the next `kubectl apply`.
-  ttlSecondsAfterFinished: 60
+  # But Helm must find it for as long as it waits for the nodes.
+  ttlSecondsAfterFinished: 900
   template:
     metadata:
-      labels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: init}
+      labels:
+        app.kubernetes.io/component: init
+        app.kubernetes.io/name: vicinal
     spec:
       restartPolicy: OnFailure
       # Otherwise the services become variables that begin with VICINAL_, as settings do.
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
-        runAsNonRoot: true
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
       initContainers:
         - name: init
           image: vicinal
           imagePullPolicy: IfNotPresent
+          resources: {"limits":{"cpu":"250m","memory":"256Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           args:
             - cluster
             - init
             - --address=vicinal-0.vicinal-peers:7878
             - --secret-file=/etc/vicinal-secret/cluster
             - --key-out=/admin/admin.key
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: admin, mountPath: /admin}
             - {name: secret, mountPath: /etc/vicinal-secret, readOnly: true}
-      # Stays for 15 minutes, so that you can read the key. The key never appears in a log.
+      # Ends at once, unless job.keySeconds keeps it for `kubectl exec`.
       containers:
         - name: key
           image: vicinal
           imagePullPolicy: IfNotPresent
-          command: [sleep, "900"]
+          resources: {"limits":{"cpu":"250m","memory":"256Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
           securityContext:
             allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          command: [sleep, "0"]
           volumeMounts:
             - {name: admin, mountPath: /admin, readOnly: true}
       volumes:

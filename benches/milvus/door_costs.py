@@ -30,6 +30,7 @@ from typing import Any, NamedTuple
 
 import grpc
 import numpy as np
+import recalls
 from pymilvus import DataType, MilvusClient
 from pymilvus.client.prepare import Prepare
 from pymilvus.grpc_gen.milvus_pb2 import SearchResults
@@ -49,7 +50,7 @@ DOOR, MILVUS = "the door, pymilvus", "Milvus 2.3.5, pymilvus"
 # Sends a query with an effort, and returns the ids found.
 Search = Callable[[Any, int], list[int]]
 # The CPU µs of a search in each round, and its effort and recall.
-Figures = tuple[list[float], int, float]
+Figures = tuple[list[float], int, list[float]]
 
 
 class Case(NamedTuple):
@@ -86,18 +87,16 @@ class Data:
             for case in CASES
         }
 
-    def recall(self, case: Case, search: Search, effort: int) -> float:
+    def recall(self, case: Case, search: Search, effort: int) -> list[float]:
         pairs = zip(self.queries, self.truth[case.name].tolist(), strict=True)
-        return (
-            float(np.mean([len({*search(query, effort)} & {*true}) for query, true in pairs])) / K
-        )
+        return [len({*search(query, effort)} & {*true}) / K for query, true in pairs]
 
-    def effort(self, case: Case, search: Search) -> tuple[int, float]:
-        """The least effort that reaches the recall, by bisection, and its recall."""
+    def effort(self, case: Case, search: Search) -> tuple[int, list[float]]:
+        """The least effort that reaches the recall, by bisection, and that of each answer."""
         low, high = 0, len(EFFORTS) - 1
         while low < high:
             middle = (low + high) // 2
-            is_enough = self.recall(case, search, EFFORTS[middle]) >= RECALL
+            is_enough = np.mean(self.recall(case, search, EFFORTS[middle])) >= RECALL
             low, high = (low, middle) if is_enough else (middle + 1, high)
         return EFFORTS[low], self.recall(case, search, EFFORTS[low])
 
@@ -251,7 +250,7 @@ def measure_ours(
             ways = {NATIVE: by_grpc(channel, case), BARE: by_ready_bytes(channel, case)}
             ways[DOOR] = by_pymilvus(client, case)
             effort, _ = data.effort(case, ways[DOOR])
-            recalls = {name: data.recall(case, search, effort) for name, search in ways.items()}
+            found = {name: data.recall(case, search, effort) for name, search in ways.items()}
             meter, times = Meter(process), defaultdict(list)
             words = ["bench", "load", "-c", "rows", "--query", folder / "queries.npy", "-k", K]
             words += ["--effort", effort, "--clients", 1, "--seconds", 1, "--json"]
@@ -262,7 +261,7 @@ def measure_ours(
                     times[name].append(spent)
                 times[RUST].append(json.loads(run(*words))["server_cpu_us_per_query"])
             for name, own in times.items():
-                figures[case.name, name] = own, effort, recalls.get(name, recalls[NATIVE])
+                figures[case.name, name] = own, effort, found.get(name, found[NATIVE])
         client.close()
     return figures
 
@@ -302,7 +301,8 @@ def show(figures: dict[tuple[str, str], Figures]) -> None:
             pairs = zip(times, figures[case.name, NATIVE][0], strict=True)
             low, half, high = quantiles(own / native for own, native in pairs)
             shares[0] = f"{half:.2f} ({low:.2f} to {high:.2f})"
-        cells = [case.name, name, str(effort), f"{recall:.3f}", f"{median(times):,.0f}", *shares]
+        cells = [case.name, name, str(effort), recalls.of_answers(recall)]
+        cells += [f"{median(times):,.0f}", *shares]
         print(f"| {' | '.join(cells)} |")
 
 

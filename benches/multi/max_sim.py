@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import recalls
 from tokens import embedded, texts
 
 BATCH_ROWS = 32
@@ -116,9 +117,9 @@ def measure(url: str, process: int, docs: list[Any], queries: list[Any]) -> None
         truth, scan_ms, scan_cpu_ms, _ = scans["filter" in shared]
         found, engine_ms, cpu_ms, promised = run(url, process, queries, shared | own)
         pairs, k = zip(found, truth, strict=True), shared["k"]
-        recall = np.mean([len(set(some) & set(best[:k])) / k for some, best in pairs])
+        recall = recalls.of_answers(len(set(some) & set(best[:k])) / k for some, best in pairs)
         times = f"{scan_ms:.1f} | {engine_ms:.1f} | {scan_ms / engine_ms:.1f}"
-        print(f"| {name} | {recall:.3f} | {promised:.3f} | {times} | {scan_cpu_ms / cpu_ms:.1f} |")
+        print(f"| {name} | {recall} | {promised:.3f} | {times} | {scan_cpu_ms / cpu_ms:.1f} |")
 
 
 def main(program: str, prefix: str, rows: str = "2500", count: str = "300") -> None:

@@ -9,6 +9,7 @@ from statistics import median
 from typing import Any, TypeAlias
 
 import numpy as np
+import recalls
 
 Array: TypeAlias = Any
 
@@ -107,8 +108,9 @@ def measure(folder: Path, program: str) -> None:
         ][2:]
         cpu_us = [median(of[at][CPU] for of in rounds) for at in (1, 2)]
         ratios = [median(of[at][CPU] / of[0][CPU] for of in rounds) for at in (1, 2)]
-        p99_us, recall = (median(of[1][field] for of in rounds) for field in ("p99_us", "recall"))
-        circle = f"{cpu_us[0]:,.0f} | {ratios[0]:.2f} | {p99_us:,.0f} | {recall:.3f}"
+        p99_us = median(reports[1]["p99_us"] for reports in rounds)
+        recall = recalls.of_reports([reports[1] for reports in rounds])
+        circle = f"{cpu_us[0]:,.0f} | {ratios[0]:.2f} | {p99_us:,.0f} | {recall}"
         print(f"| {percent} % | {circle} | {cpu_us[1]:,.0f} | {ratios[1]:.2f} |", flush=True)
 
 

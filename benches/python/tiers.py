@@ -15,6 +15,7 @@ from statistics import median
 from typing import Any
 
 import numpy as np
+import recalls
 import vicinal
 from slow_store import SlowStore
 from tier_stage import (
@@ -86,10 +87,10 @@ def levels(scratch: Path) -> None:
         for _ in range(3)
     ]
     rates = [median(pair[at]["qps"] for pair in loads) for at in range(2)]
-    recalls = " and ".join(f"{figures['recall']:.3f}" for figures in loads[0])
+    found = " and ".join(recalls.of_reports([figures]) for figures in loads[0])
     row(
         "all in L1",
-        f"{rates[0]:,.0f} queries/s, {rates[0] / rates[1]:.2f} of a near `IVF_RABITQ`; recalls {recalls}",
+        f"{rates[0]:,.0f} queries/s, {rates[0] / rates[1]:.2f} of a near `IVF_RABITQ`; recalls {found}",
     )
 
 
@@ -123,7 +124,7 @@ def recall(scratch: Path) -> None:
         bound = found[0].report["recall"]["at_least"]
         row(
             f"recall of `{part}`" + (f" where `{text}`" if text else ""),
-            f"{np.mean(right):.3f}; promised {bound:.3f}",
+            f"{recalls.of_answers(np.mean(right, axis=1))}; promised {bound:.3f}",
         )
     exact = [
         of.search_batch(wordnet("query")[:200], exact=True, columns="text") for of in [far, near]
@@ -182,11 +183,13 @@ def large(scratch: Path) -> None:
     pairs = zip(
         far.search_batch(queries[:100]), far.search_batch(queries[:100], exact=True), strict=True
     )
-    right = np.mean([hits.scores >= truth.scores[-1] - 1e-6 for hits, truth in pairs])
+    right = recalls.of_answers(
+        float(np.mean(hits.scores >= truth.scores[-1] - 1e-6)) for hits, truth in pairs
+    )
     ended.set()
     segments = node.json("stats")["collections"][0]["sealed_segments"]
     figures = f"at most {peaks[0] / MB:.0f} MB of disk and {peaks[1] / 2**20:.0f} MiB of memory"
-    figures += f"; loaded in {seconds:.0f} s with {refusals} refusals; {segments} segments; p50 {median(times):.0f} ms at recall {right:.3f}"
+    figures += f"; loaded in {seconds:.0f} s with {refusals} refusals; {segments} segments; p50 {median(times):.0f} ms at recall {right}"
     row("3 GB of vectors in 300 MB and 512 MiB", figures)
 
 

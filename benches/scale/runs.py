@@ -32,6 +32,7 @@ def search(node: Node, files: Path, truth: str, when: str = "") -> Report:
         raise SystemExit(f"searches failed: {judged['errors']}, {timed['errors']}")
     return {
         f"{when}recall": judged["recall"],
+        **{f"{when}recall {name}": share for name, share in judged.get("bad_answers", {}).items()},
         f"{when}searches/s": timed["qps"],
         f"{when}CPU µs a search": timed["server_cpu_us_per_query"],
     }

@@ -14,6 +14,7 @@ from statistics import mean, median
 from typing import Any
 
 import numpy as np
+import recalls
 from files import METRICS, PLAIN, Files
 from measure import CPU, head, row, say
 from rows import Floats, Mask
@@ -103,7 +104,7 @@ def spelled(vector: Floats) -> str:
     return base64.b64encode(vector.astype("<f4").tobytes()).decode()
 
 
-def recall(probes: list[Probe], keys: Floats) -> float:
+def recall(probes: list[Probe], keys: Floats) -> Report:
     """`keys` has a row for each query. Ties cost nothing."""
 
     def of(probe: Probe) -> float:
@@ -111,7 +112,7 @@ def recall(probes: list[Probe], keys: Floats) -> float:
         last = np.partition(own[probe.stored], PLAIN.k - 1)[PLAIN.k - 1]
         return float((own[probe.found] <= last + 1e-6 * abs(last)).sum() / PLAIN.k)
 
-    return mean(map(of, probes))
+    return recalls.summed(map(of, probes))
 
 
 class Run:
@@ -133,7 +134,7 @@ class Run:
             searching = beside.submit(self.search, WINDOW_SECONDS)
             probes, written = self.writer.window(changes)
         segments = self.server.run(self.server.program, "describe", "-c", "rows")["segments"]
-        more = {"recall": recall(probes, self.keys), "written": written if changes else 0}
+        more = recall(probes, self.keys) | {"written": written if changes else 0}
         return searching.result() | more | {"segments": [it["rows"] for it in segments]}
 
     def restart(self, before: float) -> None:
@@ -151,7 +152,7 @@ class Run:
 
         def show(name: object, report: Report) -> Report:
             qps, *times = (f"{report[field]:,.0f}" for field in ("qps", CPU, "p99_us"))
-            rest = [f"{report['recall']:.3f}", f"{report['written']:.0%}"]
+            rest = [recalls.of_reports([report]), f"{report['written']:.0%}"]
             row(
                 name,
                 qps,

@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from statistics import median, quantiles
 
+import recalls
 from files import FILTERED, METRICS, PLAIN, UNFILTERED, Case, Files
 from server import Report, Server
 
@@ -38,7 +39,7 @@ def middle(rounds: list[Report], field: str) -> float:
 
 def figures(rounds: list[Report]) -> list[str]:
     whole = [f"{middle(rounds, field):,.0f}" for field in (CPU, "qps", "p99_us")]
-    return [*whole, f"{middle(rounds, 'recall'):.3f}"]
+    return [*whole, recalls.of_reports(rounds)]
 
 
 def ratio(rounds: list[Report], others: list[Report]) -> str:

@@ -17,6 +17,7 @@ from statistics import median
 from typing import Any, TypeAlias
 
 import numpy as np
+import recalls
 
 Report = dict[str, Any]
 Array: TypeAlias = np.ndarray
@@ -213,7 +214,7 @@ def searches(server: Server, files: Files) -> None:
         cells = []
         for reports in zip(*pairs, strict=True):
             cells.append(f"{median(report[CPU] for report in reports):,.0f}")
-            cells.append(f"{median(report['recall'] for report in reports):.3f}")
+            cells.append(recalls.of_reports(reports))
         row(f"{size:,}", *cells, f"{median(one[CPU] / own[CPU] for one, own in pairs):.2f}")
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
+import recalls
 from peers import PEERS
 
 Line = dict[str, Any]
@@ -87,7 +88,7 @@ def show(board: Path, names: list[str]) -> None:
                     index = " ".join(
                         [line["index"], *(p for p in line["params"].split() if "codes" in p)]
                     )
-                    found = [f"{line['recall']:.3f}", f"{line['qps'] / ours:.0%}"]
+                    found = [recalls.of_reports([line]), f"{line['qps'] / ours:.0%}"]
                     chosen.append([name, f"{line['rows']:,}", str(line["dim"]), index, *found])
     markdown(rates)
     markdown(chosen)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import recalls
 import scipy.sparse
 import seismic
 import vicinal
@@ -59,12 +60,13 @@ class Truth:
         )
         self.rows, self.queries, self.last = rows, queries[last > 0], last[last > 0]
 
-    def recall(self, found: list[Any]) -> float:
+    def recall(self, found: list[Any]) -> dict[str, Any]:
         """A row that ties with the last one counts as found."""
         of = np.repeat(np.arange(len(found)), [len(ids) for ids in found])
         ids = np.array([row for ids in found for row in ids])
         scores = (self.rows[ids] * self.queries[of]).sum(axis=1)
-        return float(np.sum(scores >= self.last[of] * (1 - 1e-5)) / (K * len(found)))
+        hits = np.bincount(of[scores >= self.last[of] * (1 - 1e-5)], minlength=len(found))
+        return recalls.summed(hits / K)
 
 
 def in_seismic(folder: Path, rows: Any) -> list[tuple[str, Any]]:
@@ -102,8 +104,9 @@ def fastest(indexes: list[tuple[str, Any]], truth: Truth) -> tuple[str, list[Sea
                 start = time.process_time()
                 found = [search() for search in searches]
                 took = time.process_time() - start
-                recall = truth.recall([[row for _, row in of] for of in found])
-                setting = f"{recall:.3f} | {name}, cut {cut}, factor {factor}"
+                report = truth.recall([[row for _, row in of] for of in found])
+                recall = report["recall"]
+                setting = f"{recalls.of_reports([report])} | {name}, cut {cut}, factor {factor}"
                 tried.append((-min(recall, RECALL), took, setting, searches))
                 if recall >= RECALL:
                     # A lower factor is slower, and can only win with a lower cut.
@@ -132,7 +135,7 @@ def race(docs: Any, peers: list[tuple[str, Any]], taught: Any, truth: Truth) -> 
         docs.search_batch(lessons[first : first + 60], K)
         wait_until_idle()
     exact, pruned = stages(truth.queries), stages(truth.queries, min_recall=RECALL)
-    assert truth.recall([of.ids for of in docs.search_batch(exact, K)]) == 1
+    assert truth.recall([of.ids for of in docs.search_batch(exact, K)])["recall"] == 1
     found = [docs.search(query, K) for query in pruned]
     promised = np.mean([of.report["recall"]["at_least"] for of in found])
     wait_until_idle()
@@ -147,8 +150,8 @@ def race(docs: Any, peers: list[tuple[str, Any]], taught: Any, truth: Truth) -> 
         for _ in range(ROUNDS)
     ]
     peer, whole, own = np.median(rounds, axis=0)
-    recall = truth.recall([of.ids for of in found])
-    return f"{whole:,.0f} | {own:,.0f} | {recall:.3f} | {promised:.3f} | {peer / own:.2f} | {peer:,.0f} | {setting}"
+    recall = recalls.of_reports([truth.recall([of.ids for of in found])])
+    return f"{whole:,.0f} | {own:,.0f} | {recall} | {promised:.3f} | {peer / own:.2f} | {peer:,.0f} | {setting}"
 
 
 def main() -> None:

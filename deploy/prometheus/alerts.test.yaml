@@ -196,6 +196,20 @@ tests:
               summary: "The cluster does not hear from a node."
               action: "Run `vicinal cluster status`."
 
+  - interval: 1m
+    input_series:
+      - {series: 'vicinal_cluster_nodes{job="vicinal", instance="a", state="away"}', values: "0x9 1x9"}
+      - {series: 'vicinal_node_away{job="vicinal", instance="a", peer="2", peer_name="c"}', values: "0x9 1x9"}
+      - {series: 'vicinal_node_away{job="vicinal", instance="a", peer="3", peer_name="b"}', values: "0x19"}
+    alert_rule_test:
+      - alertname: VicinalNodeAway
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {job: vicinal, peer_name: c, severity: warning}
+            exp_annotations:
+              summary: "The cluster does not hear from c."
+              action: "Run `vicinal cluster status`."
+
   # One node's view is enough.
   - interval: 1m
     input_series:

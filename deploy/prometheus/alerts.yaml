@@ -161,12 +161,13 @@ groups:
           action: "Look at the target's error in Prometheus, and start the node."
 
       # This also finds a node that has left Prometheus' list, or is cut off from the others.
+      # The second half is for servers that do not tell the names.
       - alert: VicinalNodeAway
-        expr: max by (job) (vicinal_cluster_nodes{state="away"}) > 0
+        expr: max by (job, peer_name) (vicinal_node_away) > 0 or on (job) max by (job) (vicinal_cluster_nodes{state="away"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The cluster does not hear from a node."
+          summary: 'The cluster does not hear from {{ or $labels.peer_name "a node" }}.'
           action: "Run `vicinal cluster status`."
 
       - alert: VicinalShardWithoutMajority

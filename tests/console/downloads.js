@@ -70,6 +70,11 @@ export const downloadChecks = {
     }
   },
 
+  async "a workbook may have a column that is named like a member of every object"() {
+    const file = await workbookFile(table({ constructor: "string" }, [{ constructor: "Lotus" }]));
+    assert.match(sheetOf(Buffer.from(await file.arrayBuffer())), />constructor<.*>Lotus</s);
+  },
+
   async "what a sheet cannot hold is refused"() {
     const types = { id: "int64", text: "string" };
     await assert.rejects(workbookFile(table(types, [{ id: "7", text: "😀".repeat(16_384) }])), /text of row 7 has 32,768 letters/);

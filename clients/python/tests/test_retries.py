@@ -13,6 +13,7 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import BaseRequestHandler, ThreadingTCPServer
 from typing import Any
+from unittest.mock import AsyncMock, Mock, patch
 
 import grpc
 import pandas as pd
@@ -20,10 +21,13 @@ import pytest
 from google.protobuf.duration_pb2 import Duration
 
 import vicinal
-from vicinal._api.handles import channel_of
+from vicinal._api.handles import Remote, channel_of
+from vicinal._api.waiting import call_patiently
 from vicinal._blocking import run
 from vicinal._portable.failures import REASONS
+from vicinal._progress import Meter
 from vicinal._wheel import IS_PORTABLE
+from vicinal.errors import from_code
 
 TABLE = json.loads((Path(__file__).parents[2] / "retries.json").read_text())
 
@@ -168,6 +172,26 @@ def test_retries_are_those_of_the_shared_table(case: dict[str, Any]) -> None:
             assert list(threads.map(outcome_of_write, [db] * calls)) == [case["error"]] * calls
         assert time.monotonic() - start >= case.get("waits_ms", 0) / 1000
     assert script.attempts == case["attempts"]
+
+
+def test_a_wait_for_a_model_keeps_the_doubt_of_earlier_attempts() -> None:
+    limited = from_code(8, "later", retry_after=1, reason="MODEL_FAILED", may_be_applied=True)
+    channel = AsyncMock()
+    channel.call.side_effect = [limited, vicinal.Unavailable("away")]
+    with pytest.raises(vicinal.Unavailable) as raised:
+        run(call_patiently(channel, "Rows/Insert", {}, Meter(False, "rows", "rows")))
+    assert raised.value.may_be_applied
+
+
+def test_a_new_schema_keeps_the_doubt_of_earlier_attempts() -> None:
+    remote = Remote(AsyncMock(), "rows")
+    partly = from_code(3, "one shard refused", may_be_applied=True)
+    attempt = AsyncMock(side_effect=[partly, vicinal.Unavailable("away")])
+    with patch("vicinal._api.handles.Schema", side_effect=[Mock(), Mock()]):
+        run(remote.fresh_schema())
+        with pytest.raises(vicinal.Unavailable) as raised:
+            run(remote.with_schema(attempt))
+    assert raised.value.may_be_applied
 
 
 def test_all_reasons_are_known() -> None:

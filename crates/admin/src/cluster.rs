@@ -7,6 +7,7 @@ mod collections;
 mod flags;
 mod invite;
 mod level;
+mod naming;
 mod restart;
 mod shards;
 mod status;

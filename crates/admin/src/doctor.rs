@@ -2,11 +2,12 @@
 
 use crate::watching::{Flags, print_silent, silent_json, time};
 use serde_json::{Value, json};
-use vicinal_client::proto::{Finding, FindingsRequest, FindingsResponse, Gain};
+use vicinal_client::proto::{ClusterNode, Finding, FindingsRequest, FindingsResponse, Gain};
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::seconds;
 use vicinal_terminal::output;
+use vicinal_types::node_name;
 
 /// The letters of a line of text.
 const WIDTH: usize = 80;
@@ -40,9 +41,11 @@ impl Args {
                 &json!({ "findings": findings, "node_ids": node_ids, "silent": silent_json(silent) }),
             )?;
         } else {
-            findings
-                .iter()
-                .try_for_each(|finding| print(finding, node_ids.len() + silent.len() > 1))?;
+            let is_cluster = node_ids.len() + silent.len() > 1;
+            findings.iter().try_for_each(|finding| print(finding, is_cluster))?;
+            if is_cluster && !findings.is_empty() {
+                self.print_names()?;
+            }
             if findings.is_empty() && silent.is_empty() {
                 output::line("Nothing is wrong.")?;
             }
@@ -54,6 +57,19 @@ impl Args {
             1 => Err(Failure::new("one finding has priority 1")),
             urgent => Err(Failure::new(format!("{urgent} findings have priority 1"))),
         }
+    }
+
+    /// Says which machines the numbers in the findings mean.
+    fn print_names(&self) -> Result<(), Failure> {
+        let connection = &self.flags.connection;
+        let status = block_on(async { Ok(connection.connect().await?.cluster_status().await?) });
+        let name =
+            |node: &ClusterNode| format!("{} is {}", node.node_id, node_name(&node.peer_address));
+        let names = match status {
+            Ok(status) => Vec::from_iter(status.nodes.iter().map(name)).join(", "),
+            Err(failure) => format!("their names are unknown: {failure}"),
+        };
+        output::line(format_args!("Nodes: {names}"))
     }
 }
 

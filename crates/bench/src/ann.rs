@@ -104,13 +104,13 @@ pub(crate) struct Args {
     #[arg(long, value_parser = parse_share, value_name = "RECALL")]
     until_recall: Option<f64>,
 
-    /// Also measure the efforts a server would choose for these mean recalls, and compare them with
+    /// Also measure the efforts that the index's curve forecasts for these mean recalls, and compare them with
     /// the fastest result.
     #[arg(long, value_delimiter = ',', value_parser = parse_share, conflicts_with_all = ["passing", "cold", "batch"], value_name = "RECALL,…")]
     min_recall: Vec<f64>,
 
-    /// Also use N of the queries to calibrate --min-recall, as a server does with replayed user
-    /// queries. They are excluded from the measurement.
+    /// Also use N of the queries to calibrate --min-recall.
+    /// They are excluded from the measurement.
     #[arg(long, default_value_t = 0, requires = "min_recall", value_name = "N")]
     teach: usize,
 
@@ -406,6 +406,7 @@ fn line(
         min_recall: None,
         forecast_qps: None,
         recall: rounded(measured.recall, 4),
+        bad_answers: measured.bad_answers,
         qps: rounded(measured.qps, 1),
         build_s: rounded(built.as_secs_f64(), 2),
         mem_mb: rounded(megabytes(all_bytes as i64), 1),

@@ -7,7 +7,7 @@ use vicinal_terminal::output;
 
 /// The fields of a line that describe the search, the data and the results. All others are build
 /// parameters.
-const MEASURED: [&str; 17] = [
+const MEASURED: [&str; 18] = [
     "lib",
     "index",
     "params",
@@ -15,6 +15,7 @@ const MEASURED: [&str; 17] = [
     "nprobe",
     "k_factor",
     "recall",
+    "bad_answers",
     "qps",
     "build_s",
     "mem_mb",

@@ -3,6 +3,7 @@
 mod plot;
 
 use crate::load::{Load, Pacing, Queries, Tally, connect, drive};
+use crate::recalls::BadAnswers;
 use crate::truth::{Question, Truth};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -81,6 +82,7 @@ struct Line {
     /// The fraction of rows that pass.
     selectivity: f64,
     recall: f64,
+    bad_answers: BadAnswers,
     qps: f64,
     /// The rate divided by the rate without a filter.
     ratio: f64,
@@ -221,12 +223,14 @@ async fn load(
 fn line(args: &Args, filter: &FilterRun, rows: u64, unfiltered: f64) -> Line {
     let latency = filter.tally.percentiles();
     let qps = filter.qps();
+    let recalls = filter.tally.recalls_by(|query, hits, _| filter.truth.recall(query, hits));
     Line {
         name: filter.name.clone(),
         filter: filter.text.clone(),
         passing_rows: filter.passing_rows,
         selectivity: filter.passing_rows as f64 / rows.max(1) as f64,
-        recall: filter.tally.mean(|query, hits, _| filter.truth.recall(query, hits)),
+        recall: recalls.mean(),
+        bad_answers: recalls.bad_answers(),
         qps,
         ratio: qps / unfiltered.max(f64::MIN_POSITIVE),
         p50_us: latency.p50_us,
@@ -238,7 +242,17 @@ fn line(args: &Args, filter: &FilterRun, rows: u64, unfiltered: f64) -> Line {
 }
 
 fn print(lines: &[Line]) -> Result<(), Failure> {
-    let names = ["passing", "%", "recall", "q/s", "ratio", "p50 µs", "p99 µs", "errors"];
+    let names = [
+        "passing",
+        "%",
+        "recall",
+        BadAnswers::HEADER,
+        "q/s",
+        "ratio",
+        "p50 µs",
+        "p99 µs",
+        "errors",
+    ];
     let columns = names.map(|name| (name, Align::Right));
     let columns: Vec<_> = [("filter", Align::Left)].into_iter().chain(columns).collect();
     let mut grid = Grid::new(&columns);
@@ -248,6 +262,7 @@ fn print(lines: &[Line]) -> Result<(), Failure> {
             output::count(line.passing_rows),
             format!("{:.2}", line.selectivity * 100.0),
             format!("{:.4}", line.recall),
+            line.bad_answers.cell(),
             format!("{:.0}", line.qps),
             format!("{:.2}", line.ratio),
             format!("{:.0}", line.p50_us),

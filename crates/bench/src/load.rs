@@ -9,6 +9,7 @@ mod queries;
 mod scenario;
 
 use crate::latency::{Latencies, Percentiles};
+use crate::recalls::{BadAnswers, Recalls};
 use idle::Idle;
 pub(super) use idle::allow_connections;
 use observers::Observers;
@@ -134,6 +135,7 @@ struct Report {
     #[serde(flatten)]
     latency: Percentiles,
     recall: Option<f64>,
+    bad_answers: Option<BadAnswers>,
     errors: BTreeMap<String, u64>,
     server_cpu_us_per_query: f64,
     /// In a cluster, how many answers each node had a part in.
@@ -312,11 +314,13 @@ fn report(
 ) -> Report {
     let (answered, asked) = (tally.answered() as f64, tally.asked() as f64);
     let errors = tally.errors().iter().map(|(code, count)| (code_name(*code), *count));
+    let recalls = truth.map(|truth| tally.recalls(truth, args.k as usize));
     Report {
         qps: answered / elapsed.as_secs_f64(),
         success_rate: answered / asked.max(1.0),
         latency: tally.percentiles(),
-        recall: truth.map(|truth| tally.recall(truth, args.k as usize)),
+        recall: recalls.as_ref().map(Recalls::mean),
+        bad_answers: recalls.as_ref().map(Recalls::bad_answers),
         errors: errors.collect(),
         server_cpu_us_per_query: cpu_us as f64 / asked.max(1.0),
         answered_by: tally.answered_by().clone(),
@@ -356,8 +360,12 @@ fn print(report: &Report) -> Result<(), Failure> {
     output::line(format_args!(
         "min_us {min_us:.0}  mean_us {mean_us:.0}  p50_us {p50_us:.0}  p90_us {p90_us:.0}  p95_us {p95_us:.0}  p99_us {p99_us:.0}  p999_us {p999_us:.0}  max_us {max_us:.0}"
     ))?;
-    if let Some(recall) = report.recall {
-        output::line(format_args!("recall {recall:.4}"))?;
+    if let Some(recall) = report.recall
+        && let Some(BadAnswers { below_0_8, below_0_5 }) = report.bad_answers
+    {
+        output::line(format_args!(
+            "recall {recall:.4}  below_0_8 {below_0_8:.4}  below_0_5 {below_0_5:.4}"
+        ))?;
     }
     output::line(format_args!("server_cpu_us_per_query {:.0}", report.server_cpu_us_per_query))?;
     for (node, count) in &report.answered_by {

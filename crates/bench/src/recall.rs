@@ -1,10 +1,12 @@
 //! `vicinal bench recall`: checks that searches reach the recall they promise.
 
+mod cases;
 mod cells;
 mod data;
 mod forms;
 mod summary;
 
+use cases::Case;
 use cells::Cell;
 use data::RecallData;
 use forms::Form;
@@ -21,10 +23,14 @@ Examples:
   vicinal bench recall --base base.npy --limit 50000 --query query.npy --query others.npy --metric l2 --json
   vicinal bench recall --base base.npy --query query.npy --metric l2 --with cells.jsonl
   vicinal bench recall --base base.npy --query query.npy --metric l2 --k 10,100 --form radius,groups,pages
+  vicinal bench recall --made-up chunks --metric cosine -k 10
+  vicinal bench recall --made-up outliers --metric cosine -k 1
 
 A cell combines a file of queries, a number of neighbours, a share of rows that pass a filter
 and a requested recall. Searches by radius, in groups and in pages have their own cells. A
-bound holds in a cell if the mean recall of its queries reaches it.
+bound holds in a cell if the mean recall of its queries reaches it. Beside the mean stand the
+shares of answers with a recall below 0.8 and below 0.5. A report without a bound counts as a
+bound of 0, and the share of such reports is shown too.
 
 The rows go into a temporary collection on the server. Filters select scattered rows, or clumps
 of nearby rows. Exact searches on the same server give the true neighbours.
@@ -46,10 +52,14 @@ pub(crate) struct Args {
     keep: bool,
 
     /// The file of rows, in any format that `vicinal import` reads.
-    #[arg(long, value_name = "FILE")]
-    base: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "made_up")]
+    base: Option<PathBuf>,
 
-    /// Use only this many rows from the start of the base.
+    /// Make up 20,000 rows and 200 hard queries, in place of files.
+    #[arg(long, value_name = "CASE", conflicts_with_all = ["base", "query", "hold_out"])]
+    made_up: Option<Case>,
+
+    /// Use only this many rows from the start of the base, or make up only so many.
     #[arg(long, value_name = "ROWS")]
     limit: Option<usize>,
 
@@ -58,7 +68,7 @@ pub(crate) struct Args {
     query: Vec<PathBuf>,
 
     /// Remove N rows from the base and use them as queries. Every run picks the same rows.
-    #[arg(long, value_name = "N", required_unless_present = "query")]
+    #[arg(long, value_name = "N", required_unless_present_any = ["query", "made_up"])]
     hold_out: Option<usize>,
 
     /// Maximum number of queries per file.

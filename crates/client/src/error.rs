@@ -101,10 +101,16 @@ impl Error {
     }
 }
 
+/// How servers begin to refuse a call that they lack. This client misspells none, so the call is a later one.
+const UNKNOWN_CALL: &str = "there is no such service";
+
 /// The server's message, or the code's description if it sent none.
 fn sentence(status: &Status) -> String {
     match status.message() {
         "" => status.code().to_string(),
+        message if status.code() == Code::Unimplemented && message.starts_with(UNKNOWN_CALL) => {
+            "the server is too old to know this call; upgrade it".to_owned()
+        }
         message => message.to_owned(),
     }
 }
@@ -153,4 +159,18 @@ pub(crate) fn with_tls_hint(reason: String) -> String {
 /// The advice for a server that cannot be reached. One that fails the handshake does run.
 fn advice(reason: &str) -> &'static str {
     tls_hint(reason).map_or("; check that it runs (`vicinal serve`) and the address", |_| "")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_that_lacks_a_call_is_too_old_90() {
+        let error = |message: &str| Error::from_status(&Status::unimplemented(message), "host:1");
+        let lacking = error("there is no such service or method; reflection lists those there are");
+        assert_eq!(lacking.code(), Code::Unimplemented);
+        assert!(lacking.to_string().starts_with("the server is too old"), "{lacking}");
+        assert_eq!(error("it knows no splits").to_string(), "it knows no splits");
+    }
 }

@@ -84,13 +84,26 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             None => search.explain(explain).await?,
         };
         if args.json {
-            output::json(&json_of(&said))
-        } else if args.details || args.compare.is_some() {
-            print(&said)
-        } else {
-            summary::print(&said)
+            return output::json(&json_of(&said));
         }
+        if args.details || args.compare.is_some() {
+            print(&said)?;
+        } else {
+            summary::print(&said)?;
+        }
+        if is_concealed(&said) {
+            output::note(
+                "the predicted time and the work on words and filters need a grant with history",
+            );
+        }
+        Ok(())
     })
+}
+
+/// Whether the server has left out what deleted rows influence.
+fn is_concealed(said: &ExplainResponse) -> bool {
+    said.placement() == Placement::Unspecified
+        && !(said.segments.is_empty() && said.stages.is_empty())
 }
 
 fn print(said: &ExplainResponse) -> Result<(), Failure> {
@@ -138,14 +151,15 @@ fn headline(said: &ExplainResponse) -> String {
     }
     let Some(cost) = said.predicted else {
         let (column, placed) = (&said.vector_column, placed(said));
-        return format!("by column `{column}`, {placed}; your row rule hides costs and work");
+        return format!("by column `{column}`{placed}; your row rule hides costs and work");
     };
+    let latency = (!is_concealed(said)).then(|| format!("{}, ", micros(said.predicted_latency_us)));
     let mut line = format!(
-        "{} of each segment by column `{}`, {}: predicted {}, {} of CPU, {} read",
+        "{} of each segment by column `{}`{}: predicted {}{} of CPU, {} read",
         output::count(said.k.into()),
         said.vector_column,
         placed(said),
-        micros(said.predicted_latency_us),
+        latency.unwrap_or_default(),
         micros(cost.cpu_us),
         output::bytes(cost.memory_bytes),
     );
@@ -185,10 +199,10 @@ fn node_line(node: &NodePlan) -> String {
 
 fn placed(said: &ExplainResponse) -> String {
     match said.placement() {
-        Placement::Unspecified => "somewhere".to_owned(),
-        Placement::Inline => "on the thread that receives it".to_owned(),
-        Placement::Pool => "on a thread of the search pool".to_owned(),
-        Placement::Spread => format!("on {} threads of the search pool", said.threads),
+        Placement::Unspecified => String::new(),
+        Placement::Inline => ", on the thread that receives it".to_owned(),
+        Placement::Pool => ", on a thread of the search pool".to_owned(),
+        Placement::Spread => format!(", on {} threads of the search pool", said.threads),
     }
 }
 
@@ -275,8 +289,9 @@ fn work(analysis: &SegmentAnalysis) -> String {
     ];
     let done = counts.into_iter().filter(|(_, count)| *count > 0);
     let done = done.map(|(name, count)| format!("{} {name}, ", output::count(count)));
+    let on = if analysis.thread.is_empty() { "" } else { ", on " };
     format!(
-        "{}: {}{} found, on {}",
+        "{}: {}{} found{on}{}",
         micros(analysis.us),
         done.collect::<String>(),
         output::count(analysis.found),

@@ -9,11 +9,14 @@ pub(crate) fn told(recall: &ExpectedRecall) -> String {
         RecallGrounds::Exact => return "recall 1: all rows that pass are compared".to_owned(),
         RecallGrounds::Queries => format!("by {queries} queries"),
         RecallGrounds::Rows => format!("by {queries} rows as queries"),
-        RecallGrounds::Codes | RecallGrounds::Nothing | RecallGrounds::Unspecified => {
-            return format!("expected recall about {mean:.2}, not measured yet");
+        RecallGrounds::Codes => "by the errors of codes".to_owned(),
+        RecallGrounds::Nothing | RecallGrounds::Unspecified => {
+            return format!(
+                "expected recall about {mean:.2}, not measured on searches like this one"
+            );
         }
     };
-    format!("mean recall about {mean:.3}, at least {at_least:.3} in 95 of 100 cases, {grounds}")
+    format!("mean recall about {mean:.3}, at least {at_least:.3}, {grounds}")
 }
 
 #[cfg(test)]
@@ -27,10 +30,10 @@ mod tests {
             let recall = ExpectedRecall { mean: 0.97, at_least: 0.95, grounds, queries: 256 };
             assert!(told(&recall).ends_with(expected), "{}", told(&recall));
         };
-        check(RecallGrounds::Rows, "at least 0.950 in 95 of 100 cases, by 256 rows as queries");
+        check(RecallGrounds::Rows, "at least 0.950, by 256 rows as queries");
         check(RecallGrounds::Queries, "by 256 queries");
-        check(RecallGrounds::Codes, "expected recall about 0.97, not measured yet");
-        check(RecallGrounds::Nothing, "expected recall about 0.97, not measured yet");
+        check(RecallGrounds::Codes, "by the errors of codes");
+        check(RecallGrounds::Nothing, "about 0.97, not measured on searches like this one");
         check(RecallGrounds::Exact, "recall 1: all rows that pass are compared");
     }
 }

@@ -195,6 +195,12 @@ impl Catalogue {
         self.names.load_full()
     }
 
+    /// Waits until the names show all that the shards were told. The parent of a split gives up
+    /// its other half just before the names have the child.
+    pub(crate) fn await_names(&self) {
+        drop(self.shards.read());
+    }
+
     /// The version of the published users, keys and roles.
     pub(crate) fn access_version(&self) -> u64 {
         self.names.load().access.version()

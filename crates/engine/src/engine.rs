@@ -230,6 +230,11 @@ impl Engine {
         &self.inner.resources.pools
     }
 
+    /// Notes that a write was refused for overload. Merges then leave most of the time to writes.
+    pub fn note_refused_write(&self) {
+        self.background().rush.note_refusal(self.inner.resources.clock.now());
+    }
+
     pub(crate) fn background(&self) -> &Arc<Background> {
         &self.inner.background
     }

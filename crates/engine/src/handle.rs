@@ -154,8 +154,9 @@ impl CollectionHandle {
         &self,
         live: &LiveCollection,
         filter: Option<&RowFilter>,
+        cancel: &Cancel,
     ) -> Result<Option<CompiledFilter>> {
-        self.resources().compile(live, self.ruled(live, filter)?.as_ref().or(filter))
+        self.resources().compile(live, self.ruled(live, filter)?.as_ref().or(filter), cancel)
     }
 
     /// A read's filter together with the row rule, if the caller has one.

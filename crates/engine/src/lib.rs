@@ -75,7 +75,7 @@ pub use admin::history::{
 pub use admin::levels::Level;
 pub use admin::restarts::Obstacle;
 pub use admin::snapshot::{
-    Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging, TenantRestore,
+    Descent, Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging, TenantRestore,
 };
 pub use admin::store::{DamagedObject, NodeWarmed, StoreVerification};
 pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};

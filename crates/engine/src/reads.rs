@@ -120,13 +120,18 @@ impl CollectionHandle {
     /// # Errors
     /// `NotFound` if it was dropped, `Invalid` for the filter, `Exhausted` if its CPU share is used
     /// up, `Corrupt` if part of it is damaged and partial answers are not allowed.
-    pub(crate) fn reading(&self, filter: Option<&RowFilter>, partial_ok: bool) -> Result<Reading> {
+    pub(crate) fn reading(
+        &self,
+        filter: Option<&RowFilter>,
+        partial_ok: bool,
+        cancel: &Cancel,
+    ) -> Result<Reading> {
         let live = self.live_part()?;
         let quotas = Arc::clone(&self.resources().quotas);
         quotas.admit_cpu(&live.info)?;
         let ruled = self.ruled(&live, filter)?;
         let Sight { view, filter, keys } =
-            self.resources().sight(&live, ruled.as_ref().or(filter), partial_ok)?;
+            self.resources().sight(&live, ruled.as_ref().or(filter), partial_ok, cancel)?;
         Ok(Reading {
             live,
             view,

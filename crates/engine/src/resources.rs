@@ -136,11 +136,12 @@ impl Resources {
         &self,
         live: &LiveCollection,
         filter: Option<&RowFilter>,
+        cancel: &Cancel,
     ) -> Result<Option<CompiledFilter>> {
         let (now, info) = (self.clock.unix_micros(), &live.info);
         let compile = |filter: &RowFilter| {
             let asked = FilterKey::new(info.schema_version, filter, now);
-            let compiled = CompiledFilter::new(&info.spec.schema, filter, now)?;
+            let compiled = CompiledFilter::until(&info.spec.schema, filter, now, cancel)?;
             Ok::<_, Error>(compiled.cached(Arc::clone(&self.filter_cache), asked))
         };
         let filter = filter.map(compile).transpose()?;

@@ -3,7 +3,8 @@
 //! A short text can ask for much: a parameter is copied at each use, and a class of characters is
 //! expanded for each case.
 
-use crate::value::{Parameters, Value};
+use crate::parameters::Parameters;
+use crate::value::Value;
 use vicinal_types::limits;
 
 /// Bytes of constants and operands, beyond one use of each parameter. It is 16 of the longest lists.

@@ -3,8 +3,9 @@
 //! It needs no schema, because a row rule is stored before it meets one.
 
 use crate::expression::Expression;
+use crate::parameters::Parameters;
 use crate::tree::{Node, NodeKind, Operator};
-use crate::value::{Parameters, Value};
+use crate::value::Value;
 
 /// The operators that came with 0.23.0.
 const SECOND: [Operator; 16] = [

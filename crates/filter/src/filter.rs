@@ -8,15 +8,13 @@ use crate::error::FilterError;
 use crate::eval::{self, Begun, Columns, EvaluateError, Indexes};
 use crate::expression::Expression;
 use crate::lookup::Lookup;
+use crate::parameters::Parameters;
 use crate::plan::circle::Places;
 use crate::plan::operand::ColumnRef;
 use crate::plan::{Leaf, Plan};
 use crate::row_filter::RowFilter;
-use crate::value::Parameters;
 use crate::watch::watched;
-use std::hash::{Hash as _, Hasher as _};
 use vicinal_types::{Bitmap, Cancel, Schema};
-use xxhash_rust::xxh3::Xxh3Default;
 
 /// A filter whose names, types and parameters fit a schema.
 #[derive(Clone, Debug)]
@@ -104,16 +102,6 @@ impl Filter {
     /// The conditions on JSON that an index can answer.
     pub fn lookups(&self) -> &[Lookup] {
         &self.lookups
-    }
-
-    /// A number that is equal for filters on the same columns and paths, whatever their constants.
-    pub fn form(&self) -> u64 {
-        let mut hasher = Xxh3Default::new();
-        self.columns.hash(&mut hasher);
-        let mut paths: Vec<_> = self.lookups.iter().map(Lookup::path).collect();
-        paths.dedup();
-        paths.hash(&mut hasher);
-        hasher.finish()
     }
 
     /// Estimates the nanoseconds needed to evaluate `rows` rows. `is_answered` says which tests an

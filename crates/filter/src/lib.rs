@@ -128,6 +128,7 @@ mod lookup;
 pub mod moment;
 mod number;
 mod order;
+mod parameters;
 mod parse;
 mod pattern;
 mod place;
@@ -153,6 +154,7 @@ pub use json_path::{JsonKey, JsonPath};
 pub use lookup::{Looked, Lookup, TermTest, Terms};
 pub use number::compare as compare_numbers;
 pub use order::OrderKey;
+pub use parameters::Parameters;
 pub use pattern::Like;
 pub use place::Place;
 pub use plan::circle::{Circle, Circled, Places};
@@ -164,5 +166,5 @@ pub use time::{
     DateOrder, TimeUnit, TimestampError, parse_timestamp, parse_timestamp_in, print_timestamp,
 };
 pub use tree::{Grammar, Node, NodeKind, Operator};
-pub use value::{Parameters, Value};
+pub use value::Value;
 pub use watch::watched;

@@ -116,10 +116,6 @@ impl Lookup {
         terms::path_text(self.path.iter().map(Vec::as_slice))
     }
 
-    pub(crate) fn path(&self) -> &[Vec<u8>] {
-        &self.path
-    }
-
     /// A lookup that finds nothing yet.
     fn at(operand: &Operand, is_negated: bool) -> Option<Self> {
         let Operand::Json(column, Path { steps }) = operand else { return None };

@@ -3,8 +3,8 @@
 use crate::allowance::{Allowance, bytes_of};
 use crate::error::FilterError;
 use crate::expression::Expression;
+use crate::parameters::Parameters;
 use crate::tree::{Node, NodeKind, Operator};
-use crate::value::Parameters;
 
 /// A row filter: a condition as it was written, and the values of its parameters.
 #[derive(Clone, Debug, PartialEq)]
@@ -28,13 +28,12 @@ impl RowFilter {
     pub fn and(&self, other: &Self) -> Result<Self, FilterError> {
         let sides = [("r_", self), ("f_", other)];
         let roots = sides.map(|(prefix, side)| prefixed(side.expression.root(), prefix));
-        let parameters = sides.into_iter().flat_map(|(prefix, side)| {
-            side.parameters
-                .iter()
-                .map(move |(name, value)| (format!("{prefix}{name}"), value.clone()))
-        });
+        let mut parameters = Parameters::new();
+        for (prefix, side) in sides {
+            parameters.add_prefixed(prefix, &side.parameters);
+        }
         let expression = Expression::new(Node::call(Operator::And, roots.into()))?;
-        Ok(Self { expression, parameters: parameters.collect() })
+        Ok(Self { expression, parameters })
     }
 
     /// Refuses a filter that would take too much memory with a copy of each parameter at each use.

@@ -2,7 +2,6 @@
 
 use crate::time;
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
 use std::fmt;
 
 /// A constant in a filter, or the value of a parameter. There is no null: it would
@@ -25,9 +24,6 @@ pub enum Value {
     /// Values to look for, or the items of an array. They may be lists too.
     List(Vec<Value>),
 }
-
-/// The values of a filter's parameters, by name.
-pub type Parameters = HashMap<String, Value>;
 
 /// As the filter language spells it.
 impl fmt::Display for Value {

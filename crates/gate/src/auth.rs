@@ -134,8 +134,8 @@ impl Auth {
         check_need(principal, record.rpc.requirement())?;
         let Caller::Key(key) = principal.caller() else { return Ok(None) };
         let Some(quota) = self.store.quota(key) else { return Ok(None) };
-        // A forwarded request was counted by the node that took it.
-        if record.forwarded.is_none() {
+        // A forwarded request was counted by the node that took it, and a sequel with the request before it.
+        if record.forwarded.is_none() && record.sequel.get().is_none() {
             quota.admit().inspect_err(|error| turn_away(error.message()))?;
         }
         Ok(Some(quota))

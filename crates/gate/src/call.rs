@@ -108,7 +108,11 @@ impl Call {
     ) -> Result<CollectionHandle> {
         let (found, record) = (self.granted(engine, database, name)?, self.record());
         if record.collection.get().is_none() && record.forwarded.is_none() {
-            found.admit(self.context.charge.bytes())?;
+            let bytes = self.context.charge.bytes();
+            match record.sequel.get() {
+                None => found.admit(bytes)?,
+                Some(sequel) => sequel.admit(&found, bytes)?,
+            }
         }
         record.collection.get_or_init(|| {
             Tag::note_collection(&found.spec.name);

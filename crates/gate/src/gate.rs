@@ -20,6 +20,7 @@ use crate::forward_header::TOOK_US;
 use crate::peeked::Peeked;
 use crate::record::{Record, Views};
 use crate::rpc::{Requirement, Rpc};
+use crate::sequel::Sequel;
 use crate::turns::Turns;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
@@ -77,6 +78,7 @@ trait Verdict: Sized {
 /// The gate in front of all services.
 pub struct Gate {
     auth: Arc<Auth>,
+    engine: Engine,
     belonging: Belonging,
     in_flight: Arc<Semaphore>,
     spare: Arc<Semaphore>,
@@ -114,6 +116,7 @@ impl Gate {
         Self {
             auth,
             floods: (!is_audited).then(|| Floods::new(Arc::new(SystemClock))),
+            engine: engine.clone(),
             belonging: Belonging::of(engine),
             in_flight: Arc::new(Semaphore::new(limits.requests)),
             limits,
@@ -177,6 +180,9 @@ impl Gate {
     }
 
     fn leave_flood(&self, member: Option<Member<'_>>, rpc: Rpc, failure: Option<&Status>) {
+        if rpc.writes_rows() && failure.is_some_and(is_shed) {
+            self.engine.note_refused_write();
+        }
         match (member, failure) {
             (Some(member), None) => member.answered(),
             (Some(member), Some(status)) if is_shed(status) => {
@@ -287,6 +293,9 @@ impl Gate {
             return Err(Status::unimplemented(
                 "there is no such service or method; reflection lists those there are",
             ));
+        }
+        if let Some(sequel) = request.extensions_mut().remove::<Sequel>() {
+            record.sequel.get_or_init(|| sequel);
         }
         let key = match self.check_caller(record, request.headers()).await {
             Ok(key) => key,

@@ -12,6 +12,7 @@ use crate::ended::Attempt;
 use crate::forward_header::ForwardHeader;
 use crate::requests::Requests;
 use crate::rpc::{Effect, Rpc};
+use crate::sequel::Sequel;
 use crate::trace::{Trace, mixed};
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderName, HeaderValue};
@@ -56,6 +57,8 @@ pub struct Record {
     pub remote: Arc<Remote>,
     /// Set if another node has forwarded the request.
     pub forwarded: Option<Box<ForwardHeader>>,
+    /// Set if a door has made the request, to answer another.
+    pub(crate) sequel: OnceLock<Sequel>,
     pub(crate) journal: Arc<Journal>,
     /// The header `authorization`, only of a request whose credentials are checked again later.
     pub credentials: Option<HeaderValue>,
@@ -172,6 +175,7 @@ impl Records {
             journal,
             id,
             listed: OnceLock::new(),
+            sequel: OnceLock::new(),
             rpc,
             forwarded,
             remote,

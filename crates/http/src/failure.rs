@@ -94,10 +94,21 @@ pub(crate) fn failed(status: &Status) -> Response {
 /// The header `Retry-After`. It says one second if waiting helps and the time is unknown.
 fn retry_after_s(status: &Status) -> Option<u64> {
     let facts = facts_of(status);
-    let is_transient = status.code() == Code::Unavailable
+    let is_transient = matches!(status.code(), Code::Unavailable | Code::Aborted)
         || matches!(facts.reason, Reason::Overloaded | Reason::Busy | Reason::ModelFailed);
-    // Conflicts in the catalogue come out of the log as a kind and a sentence, and keep the header
-    // that they were released with.
-    let is_released = facts.reason == Reason::Other && status.message().contains("try again");
-    facts.retry_after.map(|wait| wait.as_secs() + 1).or((is_transient || is_released).then_some(1))
+    facts.retry_after.map(|wait| wait.as_secs() + 1).or(is_transient.then_some(1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_header_retry_after_follows_from_the_fields_90() {
+        let check = |error: Error, expected| assert_eq!(retry_after_s(&status(&error)), expected);
+        check(Error::conflict("any words"), Some(1));
+        check(Error::exhausted("any words").because(Reason::Busy), Some(1));
+        check(Error::exhausted("try again"), None);
+        check(Error::invalid("there is no column `try again`"), None);
+    }
 }

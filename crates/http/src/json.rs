@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::fmt::{self, Display};
 use std::time::Duration;
 use vicinal_forms::SHOWN_MAX;
-use vicinal_gate::{TEXT_BYTES_MAX, check_text, spend};
+use vicinal_gate::{TEXT_BYTES_MAX, check_text, look, spend};
 use vicinal_types::{Error, Result, limits};
 
 pub(crate) use vicinal_forms::{AnyCase, at, shown};
@@ -58,7 +58,7 @@ impl Parts {
                     let first = text[at..].trim_ascii_start().first();
                     parts.lists += usize::from(!matches!(first, Some(b'-' | b'0'..=b'9')));
                 }
-                _ => (parts.texts, at) = (parts.texts + 1, end_of_text(text, at)),
+                _ => (parts.texts, at) = (parts.texts + 1, end_of_text(text, at)?),
             }
         }
         parts.items += memchr::memchr_iter(b',', &text[at..]).count();
@@ -83,10 +83,10 @@ pub(crate) fn check_texts(json: &[u8], bulk_key: Option<&str>) -> Result<()> {
         spend(found)?;
         let is_value = json[at..at + found].trim_ascii() == b":";
         let start = at + found + 1;
-        at = end_of_text(json, start);
+        at = end_of_text(json, start)?;
         let text = &json[start..start.max(at - 1)];
         if text.len() > TEXT_BYTES_MAX && !(is_value && bulk_key == Some(&*key)) {
-            check_text(unescaped_bytes_min(text), &key)?;
+            check_text(unescaped_bytes_min(text)?, &key)?;
         }
         if json[at..].trim_ascii_start().starts_with(b":") {
             key = String::from_utf8_lossy(&text[..text.len().min(SHOWN_MAX)]);
@@ -96,24 +96,26 @@ pub(crate) fn check_texts(json: &[u8], bulk_key: Option<&str>) -> Result<()> {
 }
 
 /// The least that a text has when its escapes are read.
-fn unescaped_bytes_min(mut text: &[u8]) -> usize {
+fn unescaped_bytes_min(mut text: &[u8]) -> Result<usize> {
     let mut bytes = 0;
     while let Some(found) = memchr::memchr(b'\\', text) {
+        spend(found)?;
         let escape = if text.get(found + 1) == Some(&b'u') { 6 } else { 2 };
         (bytes, text) = (bytes + found + 1, text.get(found + escape..).unwrap_or_default());
     }
-    bytes + text.len()
+    Ok(bytes + text.len())
 }
 
 /// The place behind the quote that ends a text.
-fn end_of_text(json: &[u8], mut at: usize) -> usize {
+fn end_of_text(json: &[u8], mut at: usize) -> Result<usize> {
     while let Some(found) = memchr::memchr2(b'"', b'\\', &json[at..]) {
         if json[at + found] == b'"' {
-            return at + found + 1;
+            return Ok(at + found + 1);
         }
+        spend(found)?;
         at = json.len().min(at + found + 2);
     }
-    json.len()
+    Ok(json.len())
 }
 
 /// A request's object, whose keys are taken by several structs.
@@ -165,12 +167,16 @@ impl<'a> Keys<'a> {
             MapDeserializer::<_, serde_json::Error>::new(pairs)
         };
         // Keeping track of the place costs time, so it is done only for a fault.
-        T::deserialize(from()).or_else(|_| serde_path_to_error::deserialize(from())).map_err(
-            |error| match described(error.path()).as_str() {
+        if let Ok(read) = T::deserialize(from()) {
+            return Ok(read);
+        }
+        look()?;
+        serde_path_to_error::deserialize(from()).map_err(|error| {
+            match described(error.path()).as_str() {
                 "" => Error::invalid(reason(error.inner())),
                 path => at(path, reason(error.inner()) + wording::example(path)),
-            },
-        )
+            }
+        })
     }
 
     /// Refuses the keys that nobody took.
@@ -219,7 +225,11 @@ pub(crate) fn read<'a, T: Deserialize<'a>>(value: &'a RawValue) -> Result<T, Str
 /// The same for one that stands at `place`. A fault names its own place within that.
 pub(crate) fn read_at<T: DeserializeOwned>(value: &RawValue, place: &str) -> Result<T> {
     spend(value.get().len())?;
-    T::deserialize(value).or_else(|_| serde_path_to_error::deserialize(value)).map_err(|error| {
+    if let Ok(read) = T::deserialize(value) {
+        return Ok(read);
+    }
+    look()?;
+    serde_path_to_error::deserialize(value).map_err(|error| {
         let path = described(error.path());
         let dot = if path.is_empty() || path.starts_with('[') { "" } else { "." };
         let path = format!("{place}{dot}{path}");

@@ -5,6 +5,7 @@ mod fitting;
 mod inside;
 mod lenient;
 mod tools;
+mod unread;
 
 use crate::json::{Raw, parse_error, shown};
 use crate::passage::{Errand, Passage};
@@ -17,6 +18,7 @@ use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use tools::Tool;
+use unread::Unread;
 use vicinal_transport::Remote;
 
 /// The revision in which each request stands alone.
@@ -40,6 +42,9 @@ const NO_METHOD: i32 = -32_601;
 const WRONG_PARAMS: i32 = -32_602;
 const WRONG_HEADERS: i32 = -32_020;
 const WRONG_REVISION: i32 = -32_022;
+
+/// The first of the codes that JSON-RPC leaves to servers.
+const LIMITED: i32 = -32_000;
 
 pub(crate) struct Mcp {
     passage: Arc<Passage>,
@@ -112,7 +117,7 @@ impl Mcp {
     /// Lets the caller in, reads its message, and answers it.
     pub(crate) async fn answer(
         self: &Arc<Self>,
-        request: Request<Body>,
+        mut request: Request<Body>,
         remote: Arc<Remote>,
     ) -> Response {
         let (mcp, headers) = (Arc::clone(self), request.headers().clone());
@@ -131,6 +136,7 @@ impl Mcp {
                 Ok(reply::Reply::Whole(mcp.reply(message, &headers, &inside).await))
             }))
         });
+        let unread = Unread::watch(request.body_mut());
         let response = self.passage.pass(errand, request, remote).await;
         if response.extensions().get::<Answered>().is_some() {
             return response;
@@ -138,10 +144,14 @@ impl Mcp {
         // Clients show the gate's reason only in this form.
         let (mut parts, body) = response.into_parts();
         let ToolError { message, fields } = ToolError::read(body).await;
+        let is_limited = parts.status == StatusCode::TOO_MANY_REQUESTS;
+        let code = if is_limited { LIMITED } else { MALFORMED };
+        let text = if is_limited { unread.text().await } else { None };
+        let id = text.and_then(|text| serde_json::from_slice::<Message>(&text).ok()?.id);
         let fault =
-            Fault(parts.status, json!({ "code": MALFORMED, "message": message, "data": fields }));
+            Fault(parts.status, json!({ "code": code, "message": message, "data": fields }));
         parts.headers.remove(CONTENT_LENGTH);
-        Response::from_parts(parts, envelope(None, Err(fault)).into_body())
+        Response::from_parts(parts, envelope(id, Err(fault)).into_body())
     }
 
     async fn reply(

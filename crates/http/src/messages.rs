@@ -10,12 +10,12 @@ use prost_reflect::{
 use serde::{Serialize, Serializer};
 use std::io::BufReader;
 use std::sync::LazyLock;
-use vicinal_gate::{LONG_BYTES, Rpc, look};
+use vicinal_gate::{Rpc, look};
 use vicinal_service::SearchMemory;
 use vicinal_types::{Error, Result};
 
 /// So many values take some tens of milliseconds. A body with more is read through [`Watched`], which is slower.
-const UNWATCHED_VALUES_MAX: usize = 50_000;
+pub(crate) const UNWATCHED_VALUES_MAX: usize = 50_000;
 
 pub(crate) static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
     DescriptorPool::decode(vicinal_api::DESCRIPTORS).expect("the build has checked the descriptors")
@@ -83,7 +83,8 @@ pub(crate) fn method(rpc: Rpc) -> MethodDescriptor {
 
 /// Encodes a request that came as JSON. A write that names no request id gets this one.
 pub(crate) fn encode(kind: MessageDescriptor, text: &[u8], request_id: &[u8]) -> Result<Vec<u8>> {
-    let has_many = text.len() >= LONG_BYTES && Parts::of(text)?.items > UNWATCHED_VALUES_MAX;
+    let has_many =
+        text.len() > UNWATCHED_VALUES_MAX && Parts::of(text)?.items > UNWATCHED_VALUES_MAX;
     let mut message = if has_many {
         parse(kind, serde_json::Deserializer::from_reader(BufReader::new(Watched(text))))?
     } else {

@@ -4,6 +4,7 @@ use crate::content::{Coding, has_lines, rows_of_lines};
 use crate::failure::{Failure, failed};
 use crate::handlers::Handlers;
 use crate::json::{Parts, check_texts};
+use crate::messages::UNWATCHED_VALUES_MAX;
 use crate::reply::{self, Body, Reply, Response, Work};
 use bytes::{Bytes, BytesMut};
 use http::header::{ACCEPT, CONTENT_TYPE};
@@ -174,6 +175,10 @@ async fn serve(
     // Half of it stays as the typed message, and counts against what this node lets a request build.
     call.build(extra_bytes / 2)?;
     body.charge(extra_bytes / 2)?;
+    // A short text may have many values. Only aside is their reading watched.
+    if extra_bytes > UNWATCHED_VALUES_MAX * VALUE_BYTES {
+        call.step_aside().await;
+    }
     let work = (errand.begin)(call, text);
     body.refund(extra_bytes / 2);
     Ok(match work?.await? {

@@ -7,11 +7,13 @@
 mod copy;
 mod job;
 mod pairing;
+mod patience;
 mod writing;
 
 pub use job::{Aim, Event, Job, Saved, TableArgs};
 
 use copy::Copy;
+use patience::Patience;
 use std::time::Duration;
 use vicinal_sources::Error;
 use vicinal_sources::postgres::Slot;
@@ -36,10 +38,7 @@ pub fn run(mut job: Job) -> Result<(), Failure> {
                 Ok(false) => continue,
                 Err(error) => error,
             };
-            // A migration or a restart in the wrong moment causes an error only once.
-            let is_repeated =
-                std::mem::replace(&mut job.last_error, error.to_string()) == job.last_error;
-            if job.aim != Aim::Follow || is_repeated && !error.is_passing {
+            if job.aim != Aim::Follow || !job.patience.bears(&error) {
                 if !job.saved.slot.is_empty() && job.aim != Aim::Check {
                     output::note(format_args!(
                         "slot {} keeps the log of Postgres until the sync runs again; --remove drops it",
@@ -86,7 +85,7 @@ async fn attempt(job: &mut Job) -> Result<bool, Error> {
         if let Err(error) = copy.mend_all().await {
             if !copy.has_changed().await? {
                 // A second pass over all rows would only find the same.
-                job.last_error = error.to_string();
+                job.patience = Patience::NONE;
             }
             return Err(error);
         }
@@ -110,7 +109,7 @@ async fn follow(job: &mut Job, copy: &mut Copy, slot: &Slot) -> Result<bool, Err
         };
         copy.mend(&Vec::from_iter(std::mem::take(&mut changes.keys))).await?;
         slot.advance(&changes)?;
-        job.last_error.clear();
+        job.patience = Patience::FULL;
         (job.report)(Event::Waiting(None)).map_err(Error::new)?;
         if changes.is_caught_up {
             (job.report)(Event::InStep(began_us)).map_err(Error::new)?;

@@ -1,5 +1,9 @@
 //! Measuring which effort gives which recall.
 
+mod row_queries;
+
+pub use row_queries::RowQueries;
+
 use crate::codes::floats;
 use crate::graph::inlined::TWINS_MAX;
 use crate::index::Without;
@@ -192,9 +196,8 @@ pub fn truths(
     Ok(tops.into_iter().map(TopK::into_sorted).collect())
 }
 
-/// Measures one query, whose neighbours are `truth`, over all rows including deleted ones. Returns
-/// its recall at each effort of a curve, and the ratio of its visits to the curve's. The ratio is 1
-/// if the curve has no visit counts.
+/// Measures one query, whose neighbours are `truth`, among the allowed rows. Returns
+/// its recall at each effort of a curve.
 ///
 /// # Errors
 /// [`SearchError`] when `cancel` says so, or an engine fails.
@@ -202,20 +205,17 @@ pub fn recall_of(
     index: &Index,
     vectors: &Vectors,
     (query, truth): (&[u8], &[Neighbor]),
+    allowed: Option<&Bitmap>,
     curve: &RecallCurve,
     scratch: &mut Scratch,
     cancel: &Cancel,
-) -> Result<(Vec<f32>, f32), SearchError> {
+) -> Result<Vec<f32>, SearchError> {
     let (bound, count) = bound(truth);
-    let (mut visited, mut usual) = (0.0, 0.0);
     // Greater efforts find what smaller ones do.
     let mut recalls = vec![1.0; curve.points.len()];
-    for (at, (recall, (effort, _))) in recalls.iter_mut().zip(&curve.points).enumerate() {
-        let search = Search::new(curve.k as usize, *effort as usize);
-        let Found { neighbors, work } = index.search(vectors, query, &search, scratch, cancel)?;
-        if let Some(visits) = curve.visits.get(at) {
-            (visited, usual) = (visited + visits_of(index, &work) as f32, usual + visits);
-        }
+    for (recall, (effort, _)) in recalls.iter_mut().zip(&curve.points) {
+        let search = Search { allowed, ..Search::new(curve.k as usize, *effort as usize) };
+        let Found { neighbors, .. } = index.search(vectors, query, &search, scratch, cancel)?;
         let right = neighbors.iter().filter(|neighbor| neighbor.key <= bound).count();
         scratch.give_back(neighbors);
         if right >= count {
@@ -223,11 +223,11 @@ pub fn recall_of(
         }
         *recall = right as f32 / count as f32;
     }
-    Ok((recalls, if usual > 0.0 { visited / usual } else { 1.0 }))
+    Ok(recalls)
 }
 
 /// The visit count of a search: see [`RecallCurve::visits`].
-fn visits_of(index: &Index, work: &Work) -> u64 {
+pub fn visits_of(index: &Index, work: &Work) -> u64 {
     match index {
         Index::Graph(_) => work.expanded,
         Index::Ivf(_) if work.estimates > 0 => work.estimates,
@@ -373,8 +373,7 @@ fn queries<'a>(
         | Index::Truncated(_) => Ok(rows.iter().map(|&row| own(row, row)).collect()),
         Index::Paged(_) | Index::HnswRs(_) | Index::Faiss(_) => {
             let queries: Vec<_> = rows.iter().map(|&row| own(row, row)).collect();
-            let one = Wanted { k: 1, queries: queries.len(), mask: None };
-            let nearest = truth(vectors, &queries, &[one], cancel)?.into_iter().flatten();
+            let nearest = row_queries::true_others(vectors, &queries, 1, None, cancel)?;
             let mirrored = rows.iter().zip(nearest).map(|(&row, nearest)| {
                 let other = nearest.first().map_or(row, |nearest| nearest.row);
                 // The row is near such a query in its first dimensions too, unlike a true neighbour.

@@ -16,7 +16,7 @@ use crate::pools::Memory;
 use crate::progress::Progress;
 use crate::range::widen;
 use crate::scratch::Kinds;
-use crate::search::{Found, KnownRows, Search, Target};
+use crate::search::{Attempt, Found, Guide, KnownRows, Search, Target};
 use crate::{Former, IndexError, Known, OnDisk, Scratch, SearchError, Vectors};
 use bytes::Bytes;
 use vicinal_types::{Bitmap, Cancel, Error, IndexKind, Stopped};
@@ -151,6 +151,35 @@ impl Index {
         let mut found = self.search_kind(vectors, query, search, scratch, cancel)?;
         found.cut(search.within);
         Ok(found)
+    }
+
+    /// [`search`](Self::search) by a given way. Rows that lose against the scratch's
+    /// [answer](Scratch::add_answer) may be left out.
+    ///
+    /// # Errors
+    /// As [`search`](Self::search), which also says when it panics.
+    pub fn attempt(
+        &self,
+        vectors: &Vectors,
+        query: &[u8],
+        search: &Search<'_>,
+        guide: Guide<'_>,
+        scratch: &mut Scratch,
+        cancel: &Cancel,
+    ) -> Result<Attempt, SearchError> {
+        let Self::Graph(graph) = self else {
+            assert!(matches!(guide, Guide::Own), "only a graph of records has other ways");
+            return self.search(vectors, query, search, scratch, cancel).map(Attempt::from);
+        };
+        let scratch = &mut scratch.lend(|kinds| &mut kinds.graph);
+        Ok(graph.attempt(
+            vectors,
+            Target { query, without: None },
+            search,
+            guide,
+            scratch,
+            cancel,
+        )?)
     }
 
     /// Whether it is a graph whose walks give hubs a handicap. An effort then has another recall.

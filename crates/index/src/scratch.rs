@@ -53,6 +53,11 @@ impl Scratch {
         self.rivals.add_found(found);
     }
 
+    /// Adds the rows that a segment has answered with. The `count` nearest of all are kept.
+    pub fn add_answer(&mut self, found: &[Neighbor], count: usize) {
+        self.rivals.add_answer(found, count);
+    }
+
     /// The key of the farthest of the `k` nearest rows that competing graphs have answered with.
     /// Infinity if they have fewer.
     pub fn beaten_beyond(&self, k: usize) -> f32 {

@@ -1,7 +1,7 @@
 //! The request and the result of a search, for every kind of index.
 
 use crate::{Neighbor, Work};
-use vicinal_types::{Bitmap, Stopped};
+use vicinal_types::{Bitmap, Standing, Stopped};
 
 /// The parameters of a search.
 #[derive(Clone, Copy, Debug)]
@@ -40,6 +40,37 @@ pub(crate) struct Target<'a> {
     pub(crate) query: &'a [u8],
     /// A vertex to pass by as if it were not there. A mask must have none of its rows.
     pub(crate) without: Option<u32>,
+}
+
+/// Is asked whenever a walk has reached its beam. It returns a wider one, or `None` to end the walk.
+pub type Judge<'a> = &'a dyn Fn(Standing) -> Option<usize>;
+
+/// The way of a search through an index. All but the first are for graphs of records.
+#[derive(Clone, Copy)]
+pub enum Guide<'a> {
+    /// The index chooses.
+    Own,
+    /// A walk. The effort is its first beam: the results that are nearer than its next candidate.
+    Walk(Judge<'a>),
+    /// A scan of the codes of all allowed rows. The effort is the number of rows that are compared.
+    Codes,
+    /// A scan of the nearest lists. The effort is their number.
+    Lists,
+}
+
+/// The outcome of a search whose way was given.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Attempt {
+    /// As in [`Found`]. `None` if this way does not suit the query, or has led to too few rows.
+    pub neighbors: Option<Vec<Neighbor>>,
+    /// What it took.
+    pub work: Work,
+}
+
+impl From<Found> for Attempt {
+    fn from(Found { neighbors, work }: Found) -> Self {
+        Self { neighbors: Some(neighbors), work }
+    }
 }
 
 /// What a search found.

@@ -1,6 +1,9 @@
 //! Searches of rows that have no [`Index`](crate::Index) yet: growing graphs and codes.
 
-use crate::{FlatCoded, Found, GrowingHnsw, GrowingRecords, Scratch, Search, Vectors};
+use crate::{
+    Attempt, FlatCoded, Found, GrowingHnsw, GrowingRecords, GrowingRows, Judge, Scratch, Search,
+    Vectors,
+};
 use vicinal_types::{Cancel, Stopped};
 
 impl GrowingRecords {
@@ -30,6 +33,23 @@ impl GrowingRecords {
             &mut scratch.lend(|kinds| &mut kinds.graph),
             cancel,
         )
+    }
+
+    /// Walks until a judge is content, like [`Guide::Walk`](crate::Guide::Walk).
+    ///
+    /// # Errors
+    /// As [`search`](Self::search), which also says when it panics.
+    pub fn attempt<'v>(
+        &self,
+        rows: GrowingRows<impl Fn(u32) -> &'v [u8]>,
+        query: &[u8],
+        search: &Search<'_>,
+        judge: Judge<'_>,
+        scratch: &mut Scratch,
+        cancel: &Cancel,
+    ) -> Result<Attempt, Stopped> {
+        let scratch = &mut scratch.lend(|kinds| &mut kinds.graph);
+        self.attempt_with(rows, query, search, judge, scratch, cancel)
     }
 }
 

@@ -8,6 +8,15 @@
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
+/// Makes a program without jemalloc give the memory of its segments back, too.
+pub fn return_freed_memory() {
+    if !cfg!(feature = "jemalloc") && !vicinal_os::unmap_large_blocks() {
+        tracing::warn!(
+            "the system's allocator keeps freed memory; build with the feature jemalloc"
+        );
+    }
+}
+
 /// The allocator's overhead in bytes: free pages not yet returned, rounding to size classes, and
 /// its own tables. 0 if its statistics are unavailable.
 #[cfg(feature = "jemalloc")]

@@ -28,7 +28,7 @@ mod recorder;
 mod scrape;
 mod table;
 
-pub use allocator::{cache_only_small_blocks, held_bytes};
+pub use allocator::{cache_only_small_blocks, held_bytes, return_freed_memory};
 pub use error::SetupError;
 pub use logs::{Tag, start_logs};
 pub use profile::{Profile, Profiler, Stack};

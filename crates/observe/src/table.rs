@@ -349,6 +349,7 @@ const ACCESS: &[Metric] = &[
 const CLUSTER: &[Metric] = &[
     gauge("vicinal_node", "", "The number of this node."),
     gauge("vicinal_cluster_nodes", "state", "Nodes by state."),
+    gauge("vicinal_node_away", "peer peer_name", "1 if the node of that number and name is away."),
     gauge("vicinal_cluster_whole", "", "1 if all shards have a leader and all replicas."),
     counter(
         "vicinal_leader_changes_total",

@@ -22,6 +22,11 @@ pub fn current_core() -> Option<usize> {
     None
 }
 
+/// Does nothing, because the allocator returns large blocks by itself.
+pub fn unmap_large_blocks() -> bool {
+    true
+}
+
 /// All cores.
 ///
 /// # Errors

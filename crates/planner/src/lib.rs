@@ -16,15 +16,15 @@
 //!
 //! let points = &[(32, 0.90), (64, 0.97), (128, 0.99)];
 //! let calibration =
-//!     Some(Calibration { k: 10, samples: 256, points, live: 0, new_rows: 0, visits: &[] });
+//!     Some(Calibration { k: 10, samples: 256, points, visits: &[] });
 //! let params = IndexParams::Graph(GraphParams::inlined(16, 128, 0));
 //! let (rows, vector) = (250_000, VectorType::new(128, ElementType::F32, Metric::L2)?);
-//! let index = Some(Indexed { rows, params, has_codes: true, has_lists: false, calibration, curves: &[], filtered: None, alike: None });
+//! let index = Some(Indexed { rows, params, has_codes: true, has_lists: false, calibration, deleted: 0, verdicts: None });
 //! let row = MachineProfile::TYPICAL.row_cost(vector);
 //! let passing = Density::strewn(rows, rows);
 //! let segment = Segment { rows, passing, index, row, is_coded: false };
 //! let ways = plan_search(Effort::MinRecall(0.95), 10, &segment);
-//! assert!(matches!(ways.best().plan, SearchPlan::Index { effort: 65..=128 }));
+//! assert!(matches!(ways.best().plan, SearchPlan::Index { effort: 65..=136 }));
 //! assert_eq!(ways.all().last().map(|rejected| rejected.way), Some(Way::Scan));
 //!
 //! let ways = plan_search(Effort::MinRecall(1.0), 10, &segment);
@@ -70,10 +70,14 @@ pub use placement::{Health, NodeFacts, Placement, ShardFacts, Wish, catalogue_vo
 pub use postings::PostingsWay;
 pub use pruning::{Misses, Pruned, Pruning, PruningCurve, QueryList};
 pub use search::calibration::Calibration;
+pub use search::class::{Class, Group, Lead, Rivalry, Route, Sorter};
+pub use search::climb::{Climb, Climber, Need, Step};
 pub use search::cost::Cost;
+pub use search::drift::Learned;
 pub use search::effort::Indexed;
 pub use search::far::{FarForecast, FarListFacts, FarSegment};
-pub use search::lessons::Learned;
+pub use search::ladder::{Ladder, RUNGS};
+pub use search::ledger::{Audit, Cell, Ledger, Rerun, Tally};
 pub use search::multi::{MultiPlan, MultiSegment};
 pub use search::plan::{
     Candidate, Candidates, Prediction, SearchPlan, Segment, Unlinked, Way, codes_suffice,
@@ -81,6 +85,7 @@ pub use search::plan::{
 };
 pub use search::recall::{Grounds, Recall};
 pub use search::unit::EffortUnit;
+pub use search::verdicts::Verdicts;
 pub use sizing::Sizing;
 pub use target::{BUILD_PART, FAR_TARGET, INDEX_MEMORY_PERCENT, near_target};
 pub use tenants::{LARGE_TENANTS_MAX, LargeTenants, choose_tenant};

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use crate::postings::PostingsWay;
-use crate::search::recall::{Grounds, Recall, Sample};
+use crate::search::recall::{Grounds, Recall};
 
 /// The efforts, least first: the share of a query's reach that is left out, and the rows beyond k that
 /// are scored again if k is 10. With BM25 weights, a recall of 0.97 takes about the second step for a
@@ -156,12 +156,20 @@ impl PruningCurve {
     /// The least step that surely has this mean recall for `k` rows, and its recall.
     pub fn step_for(&self, min_recall: f32, k: usize) -> Option<(usize, Recall)> {
         let known = self.means.iter().enumerate().filter(|(_, (count, _))| *count >= QUERIES_MIN);
-        let mut recalls = known.map(|(step, &(count, missed))| {
-            let sample = Sample { queries: count as f32, k: k as f32, live: count as f32 };
-            (step, Recall::of(sample.missed(missed), Grounds::Queries(count)))
-        });
+        let mut recalls = known.map(|(step, &(count, missed))| (step, recall_of(missed, count, k)));
         recalls.find(|(_, recall)| recall.at_least >= min_recall)
     }
+}
+
+/// The recall of queries like `count` that have missed a share of their `k` rows, with a bound at a
+/// confidence of 95 %. The rows of one query tend to be missed together, so every 2 · k^¼ of them count
+/// as one observation. The first few dozen queries may also be unlike later ones.
+fn recall_of(missed: f32, count: u32, k: usize) -> Recall {
+    let trials = (count as f32 * (k as f32).powf(0.75) / 2.0).max(1.0);
+    let luck = ((missed * (1.0 - missed)).max(1.0 / trials) / trials).sqrt();
+    let unlike = 0.4 * missed * 64.0 / (64.0 + count as f32);
+    let at_least = (1.0 - missed - 1.645 * unlike.hypot(luck)).max(0.0);
+    Recall { expected: 1.0 - missed, at_least, grounds: Grounds::Queries(count) }
 }
 
 #[cfg(test)]

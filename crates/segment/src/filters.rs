@@ -15,7 +15,7 @@ use crate::columns;
 use crate::fetch::{Source, by_block, fetch_scalars};
 use crate::memory::{MemoryView, PlacedChunk};
 use crate::rows::Rows;
-use crate::sealed::{AlikeSearches, FilterHistory, PartialIndex, SealedView};
+use crate::sealed::{FilterHistory, PartialIndex, SealedView};
 use crate::view::{SegmentView, View};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef, BooleanArray};
@@ -79,8 +79,6 @@ pub struct Passing {
     pub found: Option<Arc<FilterHistory>>,
     /// An index of only these rows, to be searched instead of the segment's.
     pub partial: Option<Arc<PartialIndex>>,
-    /// The searches of the segment's index that are like this one, if they are learned from.
-    pub alike: Option<Arc<AlikeSearches>>,
 }
 
 /// The rows that pass, and the statistics of searches among them.
@@ -119,8 +117,19 @@ impl CompiledFilter {
     /// # Errors
     /// `Invalid` with the place in the filter's text.
     pub fn new(schema: &Schema, filter: &RowFilter, now_micros: u64) -> Result<Self> {
-        let now = i64::try_from(now_micros).unwrap_or(i64::MAX);
-        Self::of(schema, filter, Filter::new(&filter.expression, schema, &filter.parameters, now)?)
+        Self::until(schema, filter, now_micros, &Cancel::never())
+    }
+
+    /// Like [`new`](Self::new). The analysis of long tests for words ends when `cancel` says so.
+    pub fn until(
+        schema: &Schema,
+        filter: &RowFilter,
+        micros: u64,
+        cancel: &Cancel,
+    ) -> Result<Self> {
+        let now = i64::try_from(micros).unwrap_or(i64::MAX);
+        let checked = Filter::new(&filter.expression, schema, &filter.parameters, now)?;
+        Self::of(schema, filter, checked, cancel)
     }
 
     /// Like [`new`](Self::new), for a filter of the log. Nothing bounds its cost.
@@ -129,14 +138,14 @@ impl CompiledFilter {
     /// As [`new`](Self::new).
     pub fn of_log(schema: &Schema, filter: &RowFilter, now_micros: u64) -> Result<Self> {
         let now = i64::try_from(now_micros).unwrap_or(i64::MAX);
-        Self::of(schema, filter, Filter::of_log(filter, schema, now)?)
+        Self::of(schema, filter, Filter::of_log(filter, schema, now)?, &Cancel::never())
     }
 
-    fn of(schema: &Schema, written: &RowFilter, filter: Filter) -> Result<Self> {
+    fn of(schema: &Schema, written: &RowFilter, filter: Filter, cancel: &Cancel) -> Result<Self> {
         let keys = fixed_keys(schema, written);
         let is_read = |column: &&Column| filter.columns().contains(&ColumnRef::Column(column.id));
         let columns = schema.columns().iter().filter(is_read).cloned().collect();
-        let words = words::Words::of_tests(schema, filter.words())?;
+        let words = words::Words::of_tests(schema, filter.words(), cancel)?;
         let has_built = AtomicBool::new(false);
         Ok(Self {
             filter,
@@ -190,11 +199,6 @@ impl CompiledFilter {
     pub fn reads(&self) -> impl Iterator<Item = ColumnId> {
         let also = self.also.iter().flat_map(|also| &also.columns);
         self.columns.iter().chain(also).map(|column| column.id)
-    }
-
-    /// A number for the columns and paths that it reads, unless the same filter came just before.
-    pub(crate) fn form_if_new(&self) -> Option<u64> {
-        (self.cached.is_some() && !self.is_repeated).then(|| self.filter.form())
     }
 
     /// The JSON paths whose rows in a segment come from indexes, like `meta $.year`.
@@ -254,7 +258,7 @@ impl CompiledFilter {
         let has_index = |places: &Places| self.has_index(of, places);
         let nanos =
             self.filter.nanos(of.rows().len().into(), &is_answered, &values_read, &has_index);
-        let nanos = nanos + self.words.iter().map(|test| test.nanos(of)).sum::<u64>();
+        let nanos = nanos + words::Words::nanos_of_all(&self.words, of);
         nanos + if reads_values.get() { self.long_text_nanos(of.rows()) } else { 0 }
     }
 

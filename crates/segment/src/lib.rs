@@ -12,6 +12,8 @@
 
 mod arrangement;
 mod attachments;
+mod auditor;
+mod audits;
 mod budget;
 mod column_index;
 pub mod columns;
@@ -26,13 +28,11 @@ mod multi;
 mod names;
 mod pack;
 mod postings;
-mod recalls;
 mod rows;
 mod scratches;
 mod sealed;
 mod search;
 mod slots;
-mod steadiness;
 mod tenants;
 mod tombstones;
 pub mod vectors;
@@ -41,6 +41,8 @@ mod words;
 
 pub use arrangement::Arrangement;
 pub use attachments::Attachments;
+pub use auditor::Auditor;
+pub use audits::{AUDITED_TOGETHER, AuditCount, Audited, Auditing};
 pub use budget::{
     AnswerMemory, Answers, GroupTexts, MemoryBudget, MemoryOptions, MemorySource, Pressure,
     SearchMemory, Searches, delay,
@@ -62,17 +64,15 @@ pub use names::{NameRef, RowKeys, RowName, RowNames, Sought, has_text_keys, key_
 pub use pack::format::head_digest;
 pub use pack::{FarColumns, goes_far};
 pub use postings::{KeptRows, Recipe, Shelf, StoredMulti, StoredPostings};
-pub use recalls::{AskedCurve, Recalls};
 pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
 pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
 pub use sealed::{
-    AlikeSearches, AskedQuery, BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory,
-    IndexRef, LearnedKind, PartialIndex, ScalarIndexes, SealedView, SegmentFile, SegmentPart,
-    StoredIndex, Worth, Written, dropped, write_segment,
+    BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory, IndexRef, PartialIndex,
+    ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, Written, dropped,
+    write_segment,
 };
 pub use search::{FarSearch, Question, SegmentPlan, Shortfall, Target};
 pub use slots::slots_of;
-pub use steadiness::Steadiness;
 pub use tenants::have_windows;
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
 pub use view::{SegmentView, View, ViewEnd, WAY_OUT};

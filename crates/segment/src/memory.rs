@@ -12,6 +12,7 @@ mod retained;
 pub use chunk::Chunk;
 pub(crate) use chunk::ChunkIndexes;
 pub use graph::GrowingGraph;
+pub(crate) use graph::Linked;
 pub use retained::Retained;
 
 use crate::names::Sought;

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use thread_local::ThreadLocal;
 use vicinal_exec::Pools;
 use vicinal_index::{Neighbor, Scratch, ScratchCounters, ScratchOptions, ScratchStats, TopK, Work};
+use vicinal_planner::Rivalry;
 
 /// The scratch of every thread that searches.
 pub struct Scratches {
@@ -42,15 +43,33 @@ pub struct Buffers {
     pub found: Vec<Neighbor>,
     /// Whether a walk may stop early because earlier segments had nearer rows.
     pub(crate) competes: bool,
+    /// The passing rows of all segments that compete.
+    all_passing: u64,
+    /// How the last search for a recall has ended, in words.
+    pub ending: Option<&'static str>,
     /// The work done since this was last reset.
     pub work: Work,
 }
 
 impl Buffers {
     /// Starts a query whose rows from one segment shorten the walks through the next.
-    pub fn compete(&mut self) {
+    pub fn compete(&mut self, all_passing: u64) {
         self.competes = true;
+        self.all_passing = all_passing;
         self.scratch.forget_rivals();
+    }
+
+    /// What a segment in which so many rows pass has to beat, in a search for `k` rows.
+    pub(crate) fn rivalry(&mut self, k: usize, passing: u64) -> Rivalry {
+        if !self.competes {
+            // Those of an earlier query would hide rows.
+            self.scratch.forget_rivals();
+            return Rivalry::NONE;
+        }
+        Rivalry {
+            bar: self.scratch.beaten_beyond(k),
+            share: passing as f32 / self.all_passing as f32,
+        }
     }
 }
 

@@ -10,11 +10,7 @@ mod scalar_indexes;
 mod stored_index;
 
 pub use format::{Dropped, Written, dropped, write_segment};
-pub use index::{
-    AlikeSearches, AskedQuery, BuiltIndex, Claim, FilterHistory, IndexRef, LearnedKind,
-    PartialIndex, Worth,
-};
-pub(crate) use index::{LearnedCurves, Likeness};
+pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth};
 pub use part::{Downloaded, SegmentPart};
 pub use scalar_indexes::ScalarIndexes;
 pub use stored_index::StoredIndex;

@@ -1,9 +1,11 @@
 //! Searching segments. [`Question::search`] takes one that is near, and [`FarSearch`] all far ones.
 //!
 //! `ways` describes a segment to the planner. The plan then leads to an index (`indexes`) or to a
-//! scan (`scans`). Several queries can share one pass over the rows (`batches`).
+//! scan (`scans`). A search for a recall finds its own effort (`climbs`).
+//! Several queries can share one pass over the rows (`batches`).
 
 mod batches;
+mod climbs;
 mod far;
 mod indexes;
 mod memory;
@@ -20,8 +22,8 @@ use crate::scratches::{Buffers, Candidate, Portion};
 use crate::sealed::SealedView;
 use crate::view::SegmentView;
 use std::sync::Arc;
-use vicinal_index::{Index, KeyRange, Neighbor, SearchError};
-use vicinal_planner::{Prediction, Recall, RowCost, SearchPlan};
+use vicinal_index::{Attempt, Index, KeyRange, Neighbor, SearchError};
+use vicinal_planner::{Climb, Prediction, Recall, RowCost, SearchPlan};
 use vicinal_types::{Bitmap, Cancel, ColumnId, Effort, Result, Stopped, VectorType};
 
 /// The part of a search that is the same for all segments and all query vectors.
@@ -62,6 +64,8 @@ pub struct SegmentPlan {
     pub computing_nanos: u64,
     /// The expected recall.
     pub recall: Recall,
+    /// For a recall, how each query finds its own effort.
+    pub climb: Option<Climb>,
     /// The rows that may be found.
     pub passing: Passing,
 }
@@ -69,9 +73,9 @@ pub struct SegmentPlan {
 impl SegmentPlan {
     /// The plan that the planner chose for these rows.
     pub fn new(prediction: &Prediction, passing: Passing) -> Self {
-        let Prediction { plan, cost, recall } = *prediction;
+        let Prediction { plan, cost, recall, climb } = *prediction;
         let (nanos, computing_nanos) = (cost.latency_nanos, cost.nanos);
-        Self { plan, nanos, computing_nanos, recall, passing }
+        Self { plan, nanos, computing_nanos, recall, climb, passing }
     }
 
     /// The number of rows to request from the segment when `k` are wanted.
@@ -150,6 +154,9 @@ impl Question {
         for (query, found) in queries.chunks_exact(self.vector.row_bytes()).zip(found) {
             buffers.found.clear();
             let outcome = self.search_one(target, query, buffers);
+            if buffers.competes && matches!(self.effort, Effort::MinRecall(_)) {
+                buffers.scratch.add_answer(&buffers.found, self.k);
+            }
             // Rows found before the deadline count for a partial answer.
             target.add(&buffers.found, found);
             distances += outcome.or_else(|stopped| forgo(stopped, 1))?;
@@ -166,20 +173,27 @@ impl Question {
     ) -> Result<u64, Stopped> {
         let sealed = match target.segment {
             SegmentView::Memory(memory) => {
-                return self.search_memory(query, memory, target.allowed(), target, buffers);
+                return self.search_memory(
+                    query,
+                    memory,
+                    target.part.passing.rows.as_ref(),
+                    target,
+                    buffers,
+                );
             }
             SegmentView::Sealed(sealed) => sealed,
         };
         if let Some(retained) = self.retained(sealed) {
             return self.search_retained(query, retained, target, buffers);
         }
-        let Some(nearest) = self.search_index(query, sealed, target, buffers)? else {
-            return self.scan_sealed(query, sealed, target, buffers);
+        let Attempt { neighbors, work } = self.search_index(query, sealed, target, buffers)?;
+        buffers.work += work;
+        let Some(nearest) = neighbors else {
+            return Ok(work.distances + self.scan_sealed(query, sealed, target, buffers)?);
         };
-        buffers.found.extend_from_slice(&nearest.neighbors);
-        buffers.scratch.give_back(nearest.neighbors);
-        buffers.work += nearest.work;
-        if nearest.work.is_cut { Err(Stopped::Deadline) } else { Ok(nearest.work.distances) }
+        buffers.found.extend_from_slice(&nearest);
+        buffers.scratch.give_back(nearest);
+        if work.is_cut { Err(Stopped::Deadline) } else { Ok(work.distances) }
     }
 }
 /// Logs and counts the failure of an index engine. The segment is then scanned instead.

@@ -266,6 +266,7 @@ impl Running {
 pub fn run(config: Config, sample: Option<Sample>) -> Result<(), StartError> {
     config.check()?;
     start_logs(&config.log)?;
+    vicinal_observe::return_freed_memory();
     process::raise_open_files(config.limits.max_connections);
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     if config.server.worker_threads > 0 {

@@ -43,7 +43,7 @@ pub(crate) use access::{
     claims_in, grant_in, grant_out, key_limits_in, key_out, principal_out, right_in, role_out,
     user_out,
 };
-pub(crate) use aggregate::{aggregate_in, aggregated_in, aggregated_out};
+pub(crate) use aggregate::{aggregate_in, aggregated_bytes, aggregated_in, aggregated_out};
 pub(crate) use collections::{
     Defaults, aliases_out, applied_out, collection_stats_out, description_out, given_spec, gpu_out,
     keep_left_out, new_column_in, node_out, spec_in, spec_out, stats_out, summaries_out,

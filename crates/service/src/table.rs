@@ -6,7 +6,7 @@ use prost::Message;
 use std::sync::Arc;
 use vicinal_api::v1::*;
 use vicinal_gate::Call;
-use vicinal_types::Result;
+use vicinal_types::{Error, ErrorFacts, Result};
 
 /// Answers the message `Q` with `A`.
 pub type Handler<Q, A> = fn(Arc<Service>, Call, Q) -> Boxed<'static, Result<A>>;
@@ -39,7 +39,7 @@ macro_rules! rows {
         impl Compiled {$(
             #[inline(never)]
             fn $name(service: Arc<Service>, call: Call, request: $request) -> Boxed<'static, Result<$answer>> {
-                Box::pin(async move { service.$name(&call, request).await })
+                Box::pin(async move { service.$name(&call, request).await.map_err(|error| settled(&call, error)) })
             }
         )+}
         impl Native {$(
@@ -52,6 +52,17 @@ macro_rules! rows {
             $(door.$kind($rpc, Compiled::$name);)+
         }
     };
+}
+
+/// Takes the doubt off the error of a request that only reads. A read within a write of another protocol keeps it.
+#[cold]
+fn settled(call: &Call, error: Error) -> Error {
+    let rpc = call.record().rpc;
+    if rpc.right() != vicinal_access::Right::Read || rpc.manages() {
+        return error;
+    }
+    let facts = ErrorFacts { may_be_applied: false, ..error.facts() };
+    error.with_facts(facts)
 }
 
 /// Gives a door the handlers of all RPCs.

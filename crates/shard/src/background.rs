@@ -4,6 +4,7 @@ use crate::build_meter::BuildMeter;
 use crate::checks::Checks;
 use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
+use crate::rush::Rush;
 use crate::transfers::{self, Transfers};
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
@@ -161,6 +162,8 @@ pub struct Background {
     work: Arc<WorkBudget>,
     meter: Arc<BuildMeter>,
     checks: Checks,
+    /// Whether writes are being refused.
+    pub rush: Rush,
     pools: Arc<Pools>,
     hot_memory: Arc<HotMemory>,
     partial_memory: Arc<HotMemory>,
@@ -209,6 +212,7 @@ impl Background {
             on_fetched: OnceLock::new(),
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             meter: BuildMeter::new(options.threads),
+            rush: Rush::default(),
             checks: Checks::new(options.threads),
             pools,
             hot_memory: HotMemory::new(options.hot_index_bytes, Arc::clone(&budget)),

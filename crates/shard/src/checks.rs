@@ -1,10 +1,10 @@
 //! The checks of files on a running node: their pace, and what they have found.
 
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
-use vicinal_types::{Cancel, Clock, GroupId, Stopped, Threads};
+use vicinal_types::{Cancel, Clock, CollectionId, GroupId, Stopped, Threads};
 
 /// All checks together work one part in so many of the time. That is 5 % of two cores.
 const WORK_ONE_IN: u32 = 10;
@@ -25,6 +25,19 @@ pub struct Checks {
     /// Guards the last problem of each shard, and its time. Rank: a leaf.
     found: Mutex<BTreeMap<GroupId, (Instant, String)>>,
     has_news: AtomicBool,
+    /// Guards the files that wait for a check. None repeats, so the node's files bound them. Rank: a leaf.
+    suspects: Mutex<VecDeque<Suspect>>,
+}
+
+/// A file that a reader has found damaged. Clones and the halves of a split may share it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Suspect {
+    /// The collection for which it was read.
+    pub collection: CollectionId,
+    /// Its name in the folder of a shard.
+    pub file: String,
+    /// The shard that has already dealt with it.
+    pub checked: Option<GroupId>,
 }
 
 /// The pace of one check. It goes by the clock, so it spares a slow disk as it does the CPU.
@@ -38,7 +51,20 @@ pub(crate) struct Pace<'a> {
 impl Checks {
     pub(crate) fn new(threads: Threads) -> Self {
         let (running, found, has_news) = Default::default();
-        Self { threads, running, found, has_news }
+        Self { threads, running, found, has_news, suspects: Mutex::default() }
+    }
+
+    /// Has all shards that use a file check and mend it soon.
+    pub fn suspect(&self, suspect: Suspect) {
+        let mut suspects = self.suspects.lock();
+        if !suspects.contains(&suspect) {
+            suspects.push_back(suspect);
+        }
+    }
+
+    /// Takes the file that has waited longest for its check.
+    pub fn take_suspect(&self) -> Option<Suspect> {
+        self.suspects.lock().pop_front()
     }
 
     /// The shards whose last check has found a problem.

@@ -21,6 +21,7 @@ pub mod document;
 mod findings;
 #[cfg(test)]
 mod released_texts;
+mod rush;
 mod shard;
 mod transfers;
 pub mod validate;
@@ -29,10 +30,11 @@ mod write;
 pub use background::{
     Background, BackgroundOptions, JobKind, Jobs, WorkBudget, WorkBytes, WorkShare,
 };
-pub use checks::Checks;
+pub use checks::{Checks, Suspect};
 pub use devices::{Answer, Bid, DeviceFigures, DeviceOptions, Devices, Job, Probes};
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
+pub use rush::Rush;
 pub use shard::{
     Applied, AskedFor, Branch, Build, Deletions, Entered, FeedMark, Files, Footprint, Fork,
     Forking, Indexes, Learning, Lineage, ListedChange, Listing, ListingScope, LoggedSchema, Merges,

@@ -17,7 +17,7 @@
 mod snapshots;
 
 pub use snapshots::{
-    Backups, Create, Created, Damaged, Deleted, Extent, Job, LATEST, Listed, Manifest,
+    Backups, Create, Created, Damaged, Deleted, Extent, Gap, Job, LATEST, Listed, Manifest,
     ManifestCollection, Restore, Restored, RestoredTenant, Snapshots, Verified, Whole, Work,
 };
 pub use vicinal_store::check_url as check_store;

@@ -3,9 +3,11 @@
 mod create;
 mod delete;
 mod format;
+mod gaps;
 mod job;
 mod latest;
 mod list;
+mod namesakes;
 mod restore;
 mod schedule;
 mod tenant;
@@ -18,7 +20,7 @@ mod tests;
 pub use create::{Create, Created, Extent};
 pub use delete::Deleted;
 use format::SnapshotId;
-pub use format::{Manifest, ManifestCollection, Whole};
+pub use format::{Gap, Manifest, ManifestCollection, Whole};
 pub use job::Job;
 pub use latest::LATEST;
 pub use list::Listed;
@@ -28,6 +30,7 @@ pub use tenant::RestoredTenant;
 pub use verify::{Damaged, Verified};
 use vicinal_observe::Tag;
 
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::{Mutex, RwLock, watch};
@@ -45,6 +48,8 @@ pub struct Snapshots {
     engine: Engine,
     clock: Arc<dyn Clock>,
     config: SnapshotsConfig,
+    /// Whether the configured store lies in the data directory.
+    is_beside_data: bool,
     /// Bytes that snapshots leave free on a disk.
     reserve: u64,
     /// Held while files are written to or removed from a store, so that a delete cannot remove a
@@ -70,10 +75,13 @@ impl Snapshots {
             let folder = std::path::absolute(&folder).unwrap_or(folder);
             config.store = folder.display().to_string();
         }
+        let folder = Path::new(config.store.trim_start_matches("file://"));
+        let is_beside_data =
+            std::path::absolute(&data.directory).is_ok_and(|data| folder.starts_with(data));
         let reserve = data.disk_reserve_bytes;
         let schedule = watch::Sender::new(schedule::State::new(clock.as_ref()));
         let (changes, restores) = Default::default();
-        Self { engine, clock, config, reserve, changes, restores, schedule }
+        Self { engine, clock, config, is_beside_data, reserve, changes, restores, schedule }
     }
 
     /// Says whether a request's URL means the configured store.

@@ -131,7 +131,20 @@ impl Outcome {
                 "{left_out} more indexes were built; others beat them in recall, rate, bytes and build time"
             ))?;
         }
+        if let Some(answers) = self.best_answers() {
+            output::line(answers)?;
+        }
         output::line(self.verdict())
+    }
+
+    /// One sentence on the answers of the best index, at the least effort that reaches the recall.
+    fn best_answers(&self) -> Option<String> {
+        let points = &self.trials[self.best()].points;
+        let point = points.iter().find(|point| point.recall >= self.wishes.min_recall)?;
+        Some(format!(
+            "at effort {} the best has a recall of {:.4}; {}",
+            point.effort, point.recall, point.bad_answers
+        ))
     }
 
     /// One sentence on the best index.
@@ -169,6 +182,7 @@ impl Outcome {
                 json!({
                     "effort": trial.points[place].effort,
                     "recall": rounded(figures.recall, 4),
+                    "bad_answers": trial.points[place].bad_answers,
                     "queries_per_s": rounded(figures.rate, 1),
                     "on_front": front.contains(&(at, place)),
                 })
@@ -216,7 +230,8 @@ mod tests {
 
     /// An index with a speed at recall 0.95, and a third of it at 0.99.
     fn trial(m: u32, speed: f64, bytes: u64) -> Trial {
-        let point = |effort, recall, speed| TrialPoint { effort, recall, speed };
+        let bad_answers = vicinal_bench::BadAnswers { below_0_8: 0.25, below_0_5: 0.125 };
+        let point = |effort, recall, speed| TrialPoint { effort, recall, bad_answers, speed };
         Trial {
             spec: IndexSpec { m, ..IndexSpec::default() },
             params: IndexParams::Flat,
@@ -261,6 +276,14 @@ mod tests {
         let outcome = outcome(IndexObjective::Latency, trials);
         assert_eq!(outcome.winner(), None);
         assert!(outcome.verdict().starts_with("no index keeps what was asked for"));
+    }
+
+    #[test]
+    fn bad_answers_stand_beside_the_recall() {
+        let outcome = outcome(IndexObjective::Latency, vec![trial(2, 1.0, 1_000)]);
+        let said = outcome.best_answers().expect("it reaches the recall");
+        assert!(said.starts_with("at effort 16 the best has a recall of 0.9500; 25.0 %"), "{said}");
+        assert_eq!(outcome.json()["trials"][0]["points"][0]["bad_answers"]["below_0_5"], 0.125);
     }
 
     #[test]

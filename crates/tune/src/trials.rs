@@ -3,8 +3,8 @@
 use super::settings::Settings;
 use std::rc::Rc;
 use vicinal_bench::Dataset;
+use vicinal_bench::{BadAnswers, Measurement, Searcher, Segment};
 use vicinal_bench::{Curve, Point};
-use vicinal_bench::{Searcher, Segment};
 use vicinal_index::{Index, IndexError, IndexParams, Progress};
 use vicinal_planner::{EffortUnit, Figures, choose_index};
 use vicinal_terminal::failure::Failure;
@@ -42,6 +42,7 @@ pub(super) struct Trial {
 pub(super) struct TrialPoint {
     pub(super) effort: usize,
     pub(super) recall: f64,
+    pub(super) bad_answers: BadAnswers,
     /// The query rate divided by the reference's rate during the same period.
     pub(super) speed: f64,
 }
@@ -118,7 +119,7 @@ impl<'a> Bench<'a> {
         let mut last = self.settings.k;
         for effort in self.efforts(params) {
             last = effort;
-            if self.pass(segment, effort)?.0 >= self.settings.min_recall() {
+            if self.pass(segment, effort)?.recall >= self.settings.min_recall() {
                 break;
             }
         }
@@ -134,16 +135,18 @@ impl<'a> Bench<'a> {
         let enough = self.settings.min_recall().max(RECALL_ENOUGH);
         let mut points = Vec::new();
         for effort in self.efforts(params) {
-            let (mut speeds, mut recall) = (Vec::new(), 0.0);
+            let mut speeds = Vec::new();
+            let mut last = None;
             for _ in 0..ROUNDS {
                 let reference = self.reference.as_ref().expect("the first index is one");
-                let (_, theirs) = self.pass(&*reference.segment, reference.effort)?;
-                let (found, own) = self.pass(segment, effort)?;
-                recall = found;
-                speeds.push(own / theirs);
+                let theirs = self.pass(&*reference.segment, reference.effort)?.qps;
+                let own = self.pass(segment, effort)?;
+                last = Some(own);
+                speeds.push(own.qps / theirs);
                 self.reference.as_mut().expect("it was there").rates.push(theirs);
             }
-            points.push(TrialPoint { effort, recall, speed: median(&mut speeds) });
+            let Measurement { recall, bad_answers, .. } = last.expect("there are rounds");
+            points.push(TrialPoint { effort, recall, bad_answers, speed: median(&mut speeds) });
             if recall >= enough {
                 break;
             }
@@ -152,10 +155,9 @@ impl<'a> Bench<'a> {
     }
 
     /// Recall and queries a second of one pass over all queries.
-    fn pass(&self, segments: &[Segment], effort: usize) -> Result<(f64, f64), Failure> {
+    fn pass(&self, segments: &[Segment], effort: usize) -> Result<Measurement, Failure> {
         let searched = Searcher { segments, apart: false, data: self.data, passes: 1, batch: 1 };
-        let measured = searched.measure(self.settings.k, effort, &self.search_pool)?;
-        Ok((measured.recall, measured.qps))
+        searched.measure(self.settings.k, effort, &self.search_pool)
     }
 
     fn efforts(&self, params: &IndexParams) -> Vec<usize> {

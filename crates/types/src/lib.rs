@@ -51,6 +51,9 @@
 //! * **effort**: how many candidates an approximate index keeps while it searches (`ef` of HNSW),
 //!   or how many lists it probes (`nprobe` of IVF): more effort, more recall, more time.
 //! * **curve**: the measured recall of an index at each effort.
+//! * **rung**: one of the efforts at which a search for a recall may end. It **climbs** them.
+//! * **audit**: a search that is repeated at each rung, and compared with the exact answer.
+//! * **ledger**: what the audits of an index have missed, by rung and by **class** of searches.
 //! * **drift**: how much more the queries of users miss than the curve says.
 //! * **way**: one means to search a segment, such as its index or a scan. The cheapest is the
 //!   *plan*.
@@ -152,6 +155,7 @@ mod ids_from;
 mod index;
 mod json;
 pub mod limits;
+mod node_name;
 mod plain_json;
 mod profile;
 mod query;
@@ -186,11 +190,12 @@ pub use index::{
 };
 pub use index::{FlatCodes, IvfCodes, IvfParams, TruncatedParams};
 pub use json::{JsonError, check_json};
+pub use node_name::node_name;
 pub use plain_json::{PlainJson, parse_json};
 pub use profile::{CodeErrors, Neighborhood, Spread, VectorProfile};
 pub use query::{Consistency, Effort, Hit, Nearer};
 pub use quota::{Quota, Quotas};
-pub use recall::{Among, RecallCurve, RecallTarget};
+pub use recall::{Among, Bearing, RecallCurve, RecallTarget, Standing};
 pub use release::{declare_release, release};
 pub use rows::{Ids, RowBatch, VectorInput};
 pub use scalar::{ArrayItem, ScalarType, ScalarValue, ValueError};

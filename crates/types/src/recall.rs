@@ -99,3 +99,36 @@ pub struct RecallCurve {
     /// efforts were not tried, and empty if visits were not counted.
     pub visits: Vec<f32>,
 }
+
+/// Where a query lies among the rows of an index.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Bearing {
+    /// The key of an average row.
+    pub average: f32,
+    /// How far below that the key of a row would be that equals the query.
+    pub span: f32,
+    /// Whether keys can be lower still, as under inner product.
+    pub is_open: bool,
+    /// The query's distance from the mean of the rows, as a multiple of the rows' distance.
+    pub distance: f32,
+}
+
+impl Bearing {
+    /// The contrast of a row with this key: 0 for an average row, and 1 for the query itself.
+    pub fn contrast(&self, key: f32) -> f32 {
+        (self.average - key) / self.span
+    }
+}
+
+/// What a search has found so far.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Standing {
+    /// The key of its nearest row.
+    pub first: f32,
+    /// The key of the last row that it wants. Infinity while it has too few.
+    pub last: f32,
+    /// For a walk under a filter, the share of the links near its start that led to passing rows.
+    pub passing_links: Option<f32>,
+    /// The vertices that a walk has expanded. 0 for other searches.
+    pub vertices: u64,
+}

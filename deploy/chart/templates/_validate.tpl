@@ -1,7 +1,18 @@
 {{/* Refuses the wrong values that values.schema.json cannot name or explain. */}}
 {{- define "vicinal.validate" }}
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" .Release.Name) }}
-  {{- fail "the release's name must begin with a letter, and have at most 52 letters, digits and dashes" }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" (include "vicinal.name" .)) }}
+  {{- fail "the release's name, with nameOverride or fullnameOverride, must begin with a letter, and have at most 52 letters, digits and dashes" }}
+{{- end }}
+{{- if eq (toString .Values.enabled) "false" }}
+  {{- fail (print "enabled: false needs `condition: " .Chart.Name ".enabled` among the dependencies of a parent chart") }}
+{{- end }}
+{{- range list "app.kubernetes.io/name" "app.kubernetes.io/component" }}
+  {{- if hasKey ($.Values.podLabels | default dict) . }}
+    {{- fail (print "the chart finds its pods by " . ": remove it from podLabels") }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.removedDownTo (ne (int .Values.removedDownTo) (int .Values.replicas)) }}
+  {{- fail "removedDownTo differs from replicas: it counts for one step, so set it to 0 before the next" }}
 {{- end }}
 {{- if not (dig "limits" "memory" "" .Values.resources) }}
   {{- fail "set resources.limits.memory: without it the server plans with all memory of the machine" }}
@@ -33,6 +44,31 @@
   {{- if $given }}
     {{- $hint := ternary (print ", and use the value " (get $instead $setting)) "" (hasKey $instead $setting) }}
     {{- fail (print "the chart decides " $setting ": remove it from config and env" $hint) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Refuses a step that would harm the running cluster. `helm template` sees none, and refuses nothing. */}}
+{{- define "vicinal.validateUpgrade" }}
+{{- $name := include "vicinal.name" . }}
+{{- $wanted := int .Values.replicas }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $running := int .spec.replicas }}
+  {{- if and (lt $wanted $running) (not $.Values.removedDownTo) }}
+    {{- /* Any two nodes may be a shard's majority. A claim tells of a pod that an earlier step took.
+      Below three, the list for joining changes, which also restarts the pods that stay. */}}
+    {{- $earlier := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name $running) }}
+    {{- if or (gt (sub $running $wanted) 1) $earlier (lt $wanted 3) }}
+      {{- fail (printf "going from %d to %d pods can lose a majority: run `vicinal cluster drain` and `vicinal cluster remove` for %s-%d and all later pods, then set removedDownTo=%d" $running $wanted $name $wanted $wanted) }}
+    {{- end }}
+  {{- end }}
+{{- else }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- $isOfRelease := eq (dig "annotations" "meta.helm.sh/release-name" "" .metadata) $.Release.Name }}
+    {{- $isOfChart := eq (dig "annotations" "vicinal/chart" $.Chart.Name .metadata) $.Chart.Name }}
+    {{- if and $isOfRelease $isOfChart (eq (first .spec.template.spec.containers).name "vicinal") }}
+      {{- fail (printf "the name %s would replace the cluster %s by an empty one: set fullnameOverride=%s" $name .metadata.name .metadata.name) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -1,8 +1,9 @@
+{{- $name := include "vicinal.name" . -}}
 # Gives every pod its name.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-peers
+  name: {{ $name }}-peers
   labels: {{ include "vicinal.labels" . }}
 spec:
   clusterIP: None
@@ -17,7 +18,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ include "vicinal.labels" . }}
   {{- with .Values.service.annotations }}
   annotations: {{ toJson . }}
@@ -34,7 +35,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ include "vicinal.labels" . }}
 spec:
   podSelector:
@@ -55,16 +56,20 @@ spec:
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ include "vicinal.labels" . }}
 spec:
   secretName: {{ include "vicinal.tlsSecret" . }}
   issuerRef: {{ toJson .Values.tls.issuer }}
   privateKey: {algorithm: ECDSA, size: 256}
   dnsNames:
-    - {{ .Release.Name }}
-    - {{ .Release.Name }}.{{ .Release.Namespace }}.svc
-    - "*.{{ .Release.Name }}-peers.{{ .Release.Namespace }}.svc"
+    - {{ $name }}
+    - {{ $name }}.{{ .Release.Namespace }}.svc
+    - "*.{{ $name }}-peers.{{ .Release.Namespace }}.svc"
+    {{- $domain := .Values.tls.clusterDomain | default "cluster.local" }}
+    - {{ $name }}.{{ .Release.Namespace }}.svc.{{ $domain }}
+    - "*.{{ $name }}-peers.{{ .Release.Namespace }}.svc.{{ $domain }}"
+    - {{ $name }}.{{ .Release.Namespace }}
     - localhost
     {{- with .Values.tls.extraNames }}
     {{- toYaml . | nindent 4 }}

@@ -1,8 +1,10 @@
+{{- $name := include "vicinal.name" . -}}
 {{- include "vicinal.validate" . -}}
+{{- if .Release.IsUpgrade }}{{ include "vicinal.validateUpgrade" . }}{{ end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ include "vicinal.labels" . }}
 data:
   vicinal.yaml: | {{- include "vicinal.config" . | nindent 4 }}
@@ -10,10 +12,11 @@ data:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ include "vicinal.labels" . }}
+  annotations: {vicinal/chart: {{ .Chart.Name }}} # Tells two clusters of one release apart.
 spec:
-  serviceName: {{ .Release.Name }}-peers
+  serviceName: {{ $name }}-peers
   replicas: {{ .Values.replicas }}
   # The first pod cannot become ready without the others.
   podManagementPolicy: Parallel
@@ -24,7 +27,9 @@ spec:
     matchLabels: {{ include "vicinal.nodes" . }}
   template:
     metadata:
-      labels: {{ include "vicinal.nodes" . }}
+      labels:
+        app.kubernetes.io/component: node
+        {{- include "vicinal.podLabels" . | nindent 8 }}
       annotations:
         # A server reads its settings only at the start, so a change must replace the pods.
         checksum/config: {{ include "vicinal.config" . | sha256sum | quote }}
@@ -46,6 +51,10 @@ spec:
           labelSelector:
             matchLabels: {{ include "vicinal.nodes" . }}
       affinity:
+        {{- with .Values.affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if not (hasKey (.Values.affinity | default dict) "podAntiAffinity") }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -53,27 +62,29 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {{ include "vicinal.nodes" . }}
+        {{- end }}
       containers:
         - name: vicinal
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          # All pods of a StatefulSet get the same variables, but only one may take the backups.
+          # All pods of a StatefulSet get the same variables, but only two get the schedule of backups.
+          # One stands in for the other. Several stand-ins would all begin at the same moment.
           command:
             - sh
             - -c
             - |
-              if [ "$POD" = {{ .Release.Name }}-0 ] && [ -n "$VICINAL_SNAPSHOTS__STORE" ]; then
+              if [ "${POD##*-}" -lt 2 ] && [ -n "$VICINAL_SNAPSHOTS__STORE" ]; then
                 export VICINAL_SNAPSHOTS__EVERY_S={{ int .Values.snapshots.everySeconds }}
               fi
               {{- range $number, $zone := .Values.zones.ofPods }}
-              [ "$POD" != {{ $.Release.Name }}-{{ $number }} ] || export VICINAL_CLUSTER__ZONE={{ $zone }}
+              [ "$POD" != {{ $name }}-{{ $number }} ] || export VICINAL_CLUSTER__ZONE={{ $zone }}
               {{- end }}
               exec vicinal "$@"
             - vicinal
           args: [serve, -c, /etc/vicinal/vicinal.yaml]
           envFrom:
             - secretRef:
-                name: {{ .Values.snapshots.secret | default (print .Release.Name "-snapshots") }}
+                name: {{ .Values.snapshots.secret | default (print $name "-snapshots") }}
                 optional: {{ empty .Values.snapshots.secret }}
           env:
             - name: POD
@@ -83,9 +94,9 @@ spec:
             - name: VICINAL_CLUSTER__ADDRESS
               value: 0.0.0.0:7880
             - name: VICINAL_CLUSTER__ADVERTISE
-              value: $(POD).{{ .Release.Name }}-peers.$(NAMESPACE).svc:7880
+              value: $(POD).{{ $name }}-peers.$(NAMESPACE).svc:7880
             - name: VICINAL_CLUSTER__ADVERTISE_CLIENT
-              value: $(POD).{{ .Release.Name }}-peers.$(NAMESPACE).svc:7878
+              value: $(POD).{{ $name }}-peers.$(NAMESPACE).svc:7878
             # Later pods join through the first three, so the list stays when you scale up.
             - name: VICINAL_CLUSTER__JOIN
               value: {{ include "vicinal.join" . }}
@@ -138,13 +149,13 @@ spec:
             {{- end }}
       volumes:
         - name: config
-          configMap: {name: {{ .Release.Name }}}
+          configMap: {name: {{ $name }}}
         {{- if .Values.tls.enabled }}
         - name: tls
           secret: {secretName: {{ include "vicinal.tlsSecret" . }}, defaultMode: 288}
         {{- end }}
         - name: secret
-          secret: {secretName: {{ .Values.clusterSecret | default .Release.Name }}, defaultMode: 288} # 0440
+          secret: {secretName: {{ .Values.clusterSecret | default $name }}, defaultMode: 288} # 0440
         - name: tmp
           emptyDir: {}
         {{- with .Values.volumes }}
@@ -165,7 +176,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ include "vicinal.labels" . }}
 spec:
   maxUnavailable: 1

@@ -1,5 +1,6 @@
+{{- $name := include "vicinal.name" . -}}
 {{- if .Values.prometheus.enabled }}
-{{- $job := print .Release.Namespace "/" .Release.Name }}
+{{- $job := print .Release.Namespace "/" $name }}
 {{- $labels := merge (dict) .Values.prometheus.labels (include "vicinal.labels" . | fromYaml) }}
 {{- $tls := dig "http" "tls" nil .Values.config }}
 {{- if kindIs "invalid" $tls }}{{ $tls = include "vicinal.config" . | fromYaml | dig "server" "tls" dict }}{{ end }}
@@ -9,7 +10,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ toJson $labels }}
 spec:
   selector:
@@ -18,11 +19,11 @@ spec:
     - port: http
       interval: 15s
       authorization:
-        credentials: {name: {{ .Values.prometheus.secret | default (print .Release.Name "-metrics") }}, key: key}
+        credentials: {name: {{ .Values.prometheus.secret | default (print $name "-metrics") }}, key: key}
       {{- if $tls.certificate }}
       scheme: https
       tlsConfig:
-        serverName: {{ .Release.Name }}.{{ .Release.Namespace }}.svc
+        serverName: {{ $name }}.{{ .Release.Namespace }}.svc
         ca: {secret: {name: {{ include "vicinal.tlsSecret" . }}, key: ca.crt}}
       {{- end }}
       relabelings:
@@ -41,7 +42,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ toJson $labels }}
 spec: {{- toYaml $alerts | nindent 2 }}
 {{- end }}

@@ -189,6 +189,17 @@ export const flows = {
     await visit.sees("This row has no vector to search by");
   },
 
+  async "the panel and the editor go by the codes of errors, and not by their words"(visit) {
+    const refusal = { status: 400, json: { code: "invalid_argument", message: "any words" } };
+    visit.expected.push(/400.*(search|get)/);
+    await visit.page.route("**/twins/search*", (route) => route.fulfill(refusal), { times: 1 });
+    await visit.open("browser", { c: "twins", row: "2" });
+    await visit.sees("This row has no vector to search by");
+    await visit.page.route("**/twins/get*", (route) => route.fulfill(refusal), { times: 1 });
+    await visit.click("Edit");
+    await visit.sees("Save", "dialog");
+  },
+
   async "rows with one id are told apart by their tenants, which are listed and dropped"(visit, server) {
     await visit.open("playground", { c: "wiki", id: "[0, 0]" });
     await visit.sees("3 of 3");

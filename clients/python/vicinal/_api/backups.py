@@ -5,6 +5,7 @@ from typing import Any
 
 from .._names import listed
 from .._progress import Meter
+from .._warning import warn
 from ..errors import Internal
 from ..types import FilePath, Key, Message, Names, Progress, Snapshot
 from .handles import DatabaseHandle, channel_of
@@ -122,6 +123,8 @@ async def _follow(
                     meter.show(step["bytes"], step["bytes_total"] or None)
                 for result in answer.values():
                     if result is not None:
+                        for text in result.get("warnings", []):
+                            warn(text)
                         return result
     finally:
         # A traceback would keep the stream, and the server's work, alive.

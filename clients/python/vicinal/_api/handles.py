@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 from .._channel import Channel
 from .._data.embedder import Embedder
 from .._data.schema import Schema
-from ..errors import InvalidArgument
+from ..errors import Error, InvalidArgument
 from ..types import Message
 
 T = TypeVar("T")
@@ -37,11 +37,16 @@ class Remote:
             return await attempt(await self.fresh_schema())
         try:
             return await attempt(known)
-        except InvalidArgument:
+        except InvalidArgument as error:
+            refusal = error
+        try:
             fresh = await self.fresh_schema()
-            if fresh.spec == known.spec:
-                raise
-        return await attempt(fresh)
+            if fresh.spec != known.spec:
+                return await attempt(fresh)
+        except Error as error:
+            error.may_be_applied |= refusal.may_be_applied
+            raise
+        raise refusal
 
 
 class DatabaseHandle:

@@ -4,7 +4,7 @@ from collections.abc import Awaitable
 
 from .._channel import Channel
 from .._progress import Meter
-from ..errors import ResourceExhausted
+from ..errors import Error, ResourceExhausted
 from ..types import Message
 
 
@@ -16,11 +16,15 @@ async def call_patiently(
     begun: Awaitable[Message] | None = None,
 ) -> Message:
     """Makes a call, unless it has `begun`. Repeats it while a model limits its rate."""
+    is_in_doubt = False
     while True:
         try:
             answer: Message = await (begun or channel.call(method, request))
-        except ResourceExhausted as error:
-            wait = error.retry_after if error.reason == "MODEL_FAILED" else None
+        except Error as error:
+            is_in_doubt |= error.may_be_applied
+            error.may_be_applied = is_in_doubt
+            is_limited = isinstance(error, ResourceExhausted) and error.reason == "MODEL_FAILED"
+            wait = error.retry_after if is_limited else None
             if wait is None or not channel.settings.retries:
                 raise
         else:

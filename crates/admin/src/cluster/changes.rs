@@ -1,6 +1,7 @@
 //! `vicinal cluster drain` and `remove`.
 
 use super::flags::Args;
+use super::naming::resolve;
 use super::waiting::Patience;
 use serde_json::json;
 use vicinal_client::Removal;
@@ -24,8 +25,8 @@ A removed node cannot return. With an empty directory it can join again, under a
 
 #[derive(Debug, clap::Args)]
 pub struct DrainArgs {
-    /// The node's number, as `vicinal cluster status` shows it.
-    node: u64,
+    /// The node's number or name, as `vicinal cluster status` shows them.
+    node: String,
 
     /// Let the node hold replicas again.
     #[arg(long, conflicts_with = "wait")]
@@ -44,8 +45,8 @@ pub struct DrainArgs {
 
 #[derive(Debug, clap::Args)]
 pub struct RemoveArgs {
-    /// The node's number, as `vicinal cluster status` shows it.
-    node: u64,
+    /// The node's number or name, as `vicinal cluster status` shows them.
+    node: String,
 
     /// Remove it although it has replicas. They are made anew from the other replicas.
     #[arg(long)]
@@ -56,7 +57,8 @@ pub struct RemoveArgs {
 }
 
 pub(super) async fn drain(args: &DrainArgs) -> Result<(), Failure> {
-    let (client, node) = (args.common.connection.connect().await?, args.node);
+    let client = args.common.connection.connect().await?;
+    let node = resolve(&client, &args.node).await?;
     let (state, text) = if args.undo {
         client.undrain(node).await?;
         ("up", "may hold replicas again".to_owned())
@@ -84,9 +86,11 @@ fn not_drained(status: &StatusResponse, node: u64) -> Option<String> {
 
 pub(super) async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     let removal = if args.force { Removal::Forced } else { Removal::Drained };
-    args.common.connection.connect().await?.remove_node(args.node, removal).await?;
+    let client = args.common.connection.connect().await?;
+    let node = resolve(&client, &args.node).await?;
+    client.remove_node(node, removal).await?;
     if args.common.json {
-        return output::json(&json!({ "node_id": args.node, "state": "removed" }));
+        return output::json(&json!({ "node_id": node, "state": "removed" }));
     }
-    output::line(format_args!("node {} is removed; stop it and delete its directory", args.node))
+    output::line(format_args!("node {node} is removed; stop it and delete its directory"))
 }

@@ -10,6 +10,7 @@ use vicinal_client::proto::{
 };
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
+use vicinal_types::node_name;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -218,6 +219,7 @@ fn print_nodes(status: &StatusResponse) -> Result<(), Failure> {
         ("leads", Align::Right),
         ("disk", Align::Right),
         ("version", Align::Left),
+        ("name", Align::Left),
         ("", Align::Left),
     ]);
     for node in &status.nodes {
@@ -234,6 +236,7 @@ fn print_nodes(status: &StatusResponse) -> Result<(), Failure> {
             node.leads.to_string(),
             output::bytes(node.disk_bytes),
             node.version.clone(),
+            node_name(&node.peer_address).to_owned(),
             if node.node_id == status.node_id { "this node" } else { "" }.to_owned(),
         ]);
     }
@@ -259,7 +262,7 @@ fn print_shards(shards: &[ShardStatus]) -> Result<(), Failure> {
                 _ if shard.are_rows_unknown => "unknown".to_owned(),
                 _ => output::count(shard.rows),
             },
-            node_name(shard.leader),
+            number_or_none(shard.leader),
             replicas.into_iter().map(replica_text).collect::<Vec<_>>().join(", "),
         ]);
     }
@@ -286,7 +289,7 @@ fn print_moves(moves: &[MoveStatus]) -> Result<(), Failure> {
         ("why", Align::Left),
     ]);
     for of in moves {
-        let (from, to) = (node_name(of.from_node), node_name(of.to_node));
+        let (from, to) = (number_or_none(of.from_node), number_or_none(of.to_node));
         grid.row([
             of.shard.to_string(),
             from,
@@ -332,7 +335,7 @@ pub(super) fn owner(shard: &ShardStatus) -> String {
     format!("{}/{}", shard.database, shard.collection)
 }
 
-fn node_name(node: u64) -> String {
+fn number_or_none(node: u64) -> String {
     if node == 0 { "none".to_owned() } else { node.to_string() }
 }
 
@@ -369,7 +372,7 @@ fn json_of(status: &StatusResponse) -> Value {
             "client_address": of.client_address, "peer_address": of.peer_address, "zone": of.zone,
             "state": state_name(of), "silent_ms": of.silent_ms, "replicas": of.replicas,
             "leads": of.leads, "disk_bytes": of.disk_bytes, "is_short_of_room": of.is_short_of_room,
-            "has_wrong_clock": of.has_wrong_clock,
+            "has_wrong_clock": of.has_wrong_clock, "name": node_name(&of.peer_address),
             "index_builds": of.index_builds, "build_cpu_ms": of.build_cpu_ms,
             "indexes_fetched": of.indexes_fetched, "successor": or_null(of.successor),
         })

@@ -107,10 +107,11 @@ async fn restore(
     let restore = if args.access { restore.access() } else { restore };
     let restored = restore.send(follow(&bar)).await;
     bar.finish_and_clear();
-    let RestoredSnapshot { collections, snapshot, access, .. } = restored?;
+    let RestoredSnapshot { collections, snapshot, access, warnings, .. } = restored?;
     if args.snapshot == "latest" {
         output::note(format_args!("the latest snapshot is {snapshot}"));
     }
+    warn(&warnings);
     for of in collections {
         if args.json {
             output::json(&json!({
@@ -159,6 +160,7 @@ async fn restore_tenant(
     let restored = client.restore_tenant(request, follow(&bar)).await;
     bar.finish_and_clear();
     let of = restored?;
+    warn(&of.warnings);
     if args.json {
         return output::json(&json!({
             "database": of.database, "collection": of.collection, "rows": of.rows,
@@ -170,4 +172,10 @@ async fn restore_tenant(
         output::note(format_args!("left out the column `{column}`, which `{name}` does not have"));
     }
     output::line(format_args!("restored {rows} of tenant {key} to `{name}`, from {}", of.snapshot))
+}
+
+fn warn(warnings: &[String]) {
+    for warning in warnings {
+        output::note(format_args!("warning: {warning}"));
+    }
 }

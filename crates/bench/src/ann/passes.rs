@@ -2,6 +2,7 @@
 
 use super::data::Dataset;
 use crate::hits;
+use crate::recalls::{BadAnswers, Recalls};
 use rayon::prelude::*;
 use std::time::Duration;
 use vicinal_index::{Found, Index, KnownRows, Scratch, Search, SearchError, Vectors};
@@ -48,6 +49,8 @@ impl Segment {
 pub struct Measurement {
     /// The mean over all queries.
     pub recall: f64,
+    /// The shares of queries that found much less.
+    pub bad_answers: BadAnswers,
     /// Queries a second.
     pub qps: f64,
     /// Rows or codes compared per query.
@@ -64,7 +67,7 @@ pub struct Measurement {
 #[derive(Default)]
 pub(crate) struct Pass {
     pub(crate) took: Duration,
-    recalls: f64,
+    recalls: Recalls,
     distances: u64,
     expanded: u64,
     pages: u64,
@@ -73,7 +76,7 @@ pub(crate) struct Pass {
 impl Pass {
     pub(crate) fn add(&mut self, found: &Found, truth: &[f32]) {
         let keys: Vec<_> = found.neighbors.iter().map(|neighbor| neighbor.key).collect();
-        self.recalls += hits::by_keys(&keys, truth);
+        self.recalls.add(hits::by_keys(&keys, truth));
         self.distances += found.work.distances;
         self.expanded += found.work.expanded;
         self.pages += found.work.pages;
@@ -81,7 +84,8 @@ impl Pass {
 
     pub(crate) fn measured(&self, queries: f64) -> Measurement {
         Measurement {
-            recall: self.recalls / queries,
+            recall: self.recalls.mean(),
+            bad_answers: self.recalls.bad_answers(),
             qps: queries / self.took.as_secs_f64().max(1e-9),
             distances: self.distances as f64 / queries,
             expanded: self.expanded as f64 / queries,

@@ -1,25 +1,26 @@
-//! Compares the effort that a server would choose for each requested recall with the fastest
+//! Compares the effort that an index's curve forecasts for each requested recall with the fastest
 //! measured result.
 
 use super::passes::{Searcher, Segment};
 use super::report::Line;
+use crate::recalls::BadAnswers;
 use vicinal_index::{
     Calibration, Index, IndexParams, Progress, Scratch, SearchError, Vectors, calibrate, recall_of,
     truths,
 };
-use vicinal_planner::{Indexed, Learned, MachineProfile, SearchPlan, plan_search};
+use vicinal_planner::{EffortUnit, Learned, SearchPlan};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
-use vicinal_types::{Among, Cancel, Density, Effort, RecallCurve};
+use vicinal_types::{Among, Cancel, RecallCurve};
 
-/// The unfiltered calibrations that a server runs for an index.
+/// The curves that are measured.
 const CALIBRATION: [Calibration; 3] = [
     Calibration { k: 10, among: Among::All, queries: 256 },
     Calibration { k: 100, among: Among::All, queries: 64 },
     Calibration { k: 1_000, among: Among::All, queries: 16 },
 ];
 
-/// An index with the recall curves that a server would have for it.
+/// An index with its recall curves.
 pub(super) struct RecallCurves<'a> {
     segment: &'a Segment,
     curves: Vec<RecallCurve>,
@@ -43,37 +44,25 @@ impl<'a> RecallCurves<'a> {
             let truths = truths.map_err(|stopped| failure(stopped.into()))?;
             for (query, truth) in (0..).zip(&truths) {
                 let asked = (asked.row(query), &truth[..]);
-                let recalls = recall_of(index, vectors, asked, first, &mut scratch, &never);
-                let (recalls, visited) = recalls.map_err(failure)?;
-                learned.add(&recalls, visited);
+                let recalls = recall_of(index, vectors, asked, None, first, &mut scratch, &never);
+                learned.add(&recalls.map_err(failure)?);
             }
-            curves = learned.curves(&curves);
+            if let Some(taught) = learned.curve(first) {
+                curves[0] = taught;
+            }
         }
         Ok(Self { segment, curves })
     }
 
-    /// How a server would find `k` rows with a mean recall.
+    /// The one effort with which all queries should find `k` rows with a mean recall.
     pub(super) fn plan(&self, k: usize, min_recall: f32) -> SearchPlan {
-        let Segment { vectors, index, .. } = self.segment;
-        let (rows, params) = (u64::from(vectors.len()), index.params());
-        let indexed = Indexed {
-            rows,
-            params,
-            has_codes: params.has_records(),
-            has_lists: index.has_lists(),
-            calibration: self.curves.first().map(vicinal_planner::Calibration::of),
-            curves: &self.curves,
-            filtered: None,
-            alike: None,
+        let curve = self.curves.iter().rfind(|curve| curve.k as usize <= k).or(self.curves.first());
+        let unit = EffortUnit::of(&self.segment.index.params());
+        let effort = match curve {
+            Some(curve) => vicinal_planner::Calibration::of(curve).effort_for(min_recall, k, unit),
+            None => (self.segment.index.params() != IndexParams::Flat).then_some(k),
         };
-        let segment = vicinal_planner::Segment {
-            rows,
-            passing: Density::strewn(rows, rows),
-            index: Some(indexed),
-            row: MachineProfile::TYPICAL.row_cost(vectors.vector_type()),
-            is_coded: false,
-        };
-        plan_search(Effort::MinRecall(min_recall), k, &segment).best().plan
+        effort.map_or(SearchPlan::Scan, |effort| SearchPlan::Index { effort })
     }
 }
 
@@ -111,6 +100,7 @@ pub(super) fn print(lines: &[Line]) -> Result<(), Failure> {
         ("index", Align::Left),
         ("effort", Align::Right),
         ("recall", Align::Right),
+        (BadAnswers::HEADER, Align::Right),
         ("queries/s", Align::Right),
         ("of the fastest", Align::Right),
         ("which is", Align::Left),
@@ -126,6 +116,7 @@ pub(super) fn print(lines: &[Line]) -> Result<(), Failure> {
             name(line),
             effort(line),
             format!("{:.4}", line.recall),
+            line.bad_answers.cell(),
             output::rate(line.qps),
             fastest.map_or("–".to_owned(), |of| format!("{:.0} %", 100.0 * line.qps / of.qps)),
             fastest.map_or(String::new(), |of| format!("{}, effort {}", name(of), effort(of))),

@@ -1,6 +1,7 @@
 //! Prints measurements as lines of JSON and as tables.
 
 use crate::curve::{Curve, fastest};
+use crate::recalls::BadAnswers;
 use serde::Serialize;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
@@ -19,10 +20,11 @@ pub(super) struct Line {
     pub(super) ef: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) nprobe: Option<usize>,
-    /// The mean recall for which a server would choose this effort; `None` for an explicit effort.
+    /// The mean recall for which the index's curve forecasts this effort; `None` for an explicit effort.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) min_recall: Option<f32>,
     pub(super) recall: f64,
+    pub(super) bad_answers: BadAnswers,
     pub(super) qps: f64,
     /// The rate that the planner expects at the declared recall, on one core of a typical machine.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -84,6 +86,7 @@ pub(super) fn print_lines(lines: &[Line], k: usize) -> Result<(), Failure> {
         ("params", Align::Left),
         ("effort", Align::Right),
         (recall.as_str(), Align::Right),
+        (BadAnswers::HEADER, Align::Right),
         ("queries/s", Align::Right),
         ("distances", Align::Right),
     ];
@@ -105,6 +108,7 @@ pub(super) fn print_lines(lines: &[Line], k: usize) -> Result<(), Failure> {
             once(line.params.clone()),
             effort.map_or_else(|| "exact".to_owned(), |effort| effort.to_string()),
             format!("{:.4}", line.recall),
+            line.bad_answers.cell(),
             output::rate(line.qps),
             output::rate(line.distances),
         ];

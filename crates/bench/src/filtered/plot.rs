@@ -127,6 +127,7 @@ mod tests {
             passing_rows: 10,
             selectivity,
             recall: 0.97,
+            bad_answers: crate::BadAnswers::default(),
             qps: 1_000.0,
             ratio,
             p50_us: 1.0,

@@ -1,6 +1,7 @@
 //! Times IVF searches on a device, and checks them against CPU searches of the same lists.
 
 use super::{Args, Scale, Size, failed, float, kind};
+use crate::recalls::{BadAnswers, Recalls};
 use bytes::Bytes;
 use rayon::prelude::*;
 use serde_json::{Value, json};
@@ -32,8 +33,14 @@ pub(super) struct Timing {
     probes: usize,
     queries: usize,
     took: Duration,
-    recall: f64,
-    cpu_recall: f64,
+    found: Compared,
+}
+
+/// The recalls of a device and of the CPU, for the same queries and lists.
+#[derive(Clone, Copy, Default)]
+struct Compared {
+    device: Recalls,
+    cpu: Recalls,
 }
 
 impl Timing {
@@ -50,8 +57,10 @@ impl Timing {
             "batch": self.queries,
             "millis": self.took.as_secs_f64() * 1e3,
             "queries_per_second": self.queries_rate(),
-            "recall": self.recall,
-            "cpu_recall": self.cpu_recall,
+            "recall": self.found.device.mean(),
+            "bad_answers": self.found.device.bad_answers(),
+            "cpu_recall": self.found.cpu.mean(),
+            "cpu_bad_answers": self.found.cpu.bad_answers(),
         })
     }
 }
@@ -111,10 +120,10 @@ pub(super) fn set<D: Device>(
         let (rows, index, queries, exact, k) = (&rows, &index, &queries, &exact, args.k);
         let lists = Lists { devices, rows, ivf, index, codes, queries, exact, k };
         for &probes in scale.probes {
-            let (recall, cpu_recall) = lists.recalls(probes)?;
+            let found = lists.recalls(probes)?;
             for &queries in &args.batches {
                 let took = lists.time(probes, queries, args.passes)?;
-                timed.push(Timing { size, codes, probes, queries, took, recall, cpu_recall });
+                timed.push(Timing { size, codes, probes, queries, took, found });
             }
         }
     }
@@ -146,36 +155,40 @@ impl<D: Device> Lists<'_, D> {
     }
 
     /// The recalls of the device and of the CPU when both probe `probes` lists.
-    fn recalls(&self, probes: usize) -> Result<(f64, f64), Failure> {
+    fn recalls(&self, probes: usize) -> Result<Compared, Failure> {
         let row_bytes = self.rows.vector_type().row_bytes();
         let queries = &self.queries.bytes()[..self.exact.len() * row_bytes];
         let batch = Batch { queries, k: self.k, allowed: None };
         let found = self.devices.search_lists(self.rows, self.ivf, &batch, probes);
         let (mut scratch, never) = (Scratch::default(), Cancel::never());
-        let (mut hits, mut cpu_hits, mut all) = (0, 0, 0);
+        let mut compared = Compared::default();
+        let mut all = 0;
         for ((query, exact), found) in (0..).zip(self.exact).zip(found.map_err(failed)?) {
+            if exact.is_empty() {
+                continue;
+            }
             let query = self.queries.row(query);
             let mut top = TopK::new(self.k);
             found.iter().for_each(|row| top.push(self.key(query, *row), *row));
             let search = Search::new(self.k, probes);
             let own = self.index.search(self.rows, query, &search, &mut scratch, &never);
-            let count = |found: &[Neighbor]| {
+            let share = |found: &[Neighbor]| {
                 let is_found = |row: u32| found.iter().any(|found| found.row == row);
-                exact.iter().filter(|exact| is_found(exact.row)).count()
+                exact.iter().filter(|exact| is_found(exact.row)).count() as f64 / exact.len() as f64
             };
-            hits += count(&top.into_sorted());
-            cpu_hits += count(&own.map_err(failed)?.neighbors);
+            compared.device.add(share(&top.into_sorted()));
+            compared.cpu.add(share(&own.map_err(failed)?.neighbors));
             all += exact.len();
         }
-        let part = |hits: usize| hits as f64 / all.max(1) as f64;
-        let (recall, cpu_recall) = (part(hits), part(cpu_hits));
+        let recall = compared.device.mean();
+        let cpu_recall = compared.cpu.mean();
         if all == 0 || recall < cpu_recall - LESS_MAX {
             let codes = self.codes.kind();
             return Err(Failure::new(format!(
                 "the device finds {recall:.3} of {all} neighbours in {probes} lists of {codes}, this CPU {cpu_recall:.3}"
             )));
         }
-        Ok((recall, cpu_recall))
+        Ok(compared)
     }
 
     fn time(&self, probes: usize, queries: usize, passes: usize) -> Result<Duration, Failure> {
@@ -192,8 +205,18 @@ impl<D: Device> Lists<'_, D> {
 }
 
 pub(super) fn print(timed: &[Timing]) -> Result<(), Failure> {
-    let names =
-        ["rows × dims", "lists of", "probed", "batch", "ms", "queries/s", "recall", "CPU's"];
+    let names = [
+        "rows × dims",
+        "lists of",
+        "probed",
+        "batch",
+        "ms",
+        "queries/s",
+        "recall",
+        BadAnswers::HEADER,
+        "CPU's",
+        BadAnswers::HEADER,
+    ];
     let columns: Vec<_> = names.iter().map(|name| (*name, Align::Right)).collect();
     let mut grid = Grid::new(&columns);
     for timed in timed {
@@ -205,8 +228,10 @@ pub(super) fn print(timed: &[Timing]) -> Result<(), Failure> {
             timed.queries.to_string(),
             format!("{:.3}", timed.took.as_secs_f64() * 1e3),
             output::rate(timed.queries_rate()),
-            format!("{:.3}", timed.recall),
-            format!("{:.3}", timed.cpu_recall),
+            format!("{:.3}", timed.found.device.mean()),
+            timed.found.device.bad_answers().cell(),
+            format!("{:.3}", timed.found.cpu.mean()),
+            timed.found.cpu.bad_answers().cell(),
         ]);
     }
     grid.print()

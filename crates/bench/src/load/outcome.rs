@@ -2,6 +2,7 @@
 
 use super::{Latencies, Percentiles};
 use crate::hits;
+use crate::recalls::Recalls;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vicinal_client::{Code, Found, Hits, Ids, Nearer};
@@ -125,9 +126,9 @@ impl Tally {
         self.latencies.percentiles()
     }
 
-    /// Mean recall over the queries that were answered.
-    pub(crate) fn recall(&self, truth: &Matrix<i32>, k: usize) -> f64 {
-        self.mean(|query, hits, nearer| {
+    /// The recalls of the queries that were answered.
+    pub(crate) fn recalls(&self, truth: &Matrix<i32>, k: usize) -> Recalls {
+        self.recalls_by(|query, hits, nearer| {
             let Ids::Int(ids) = hits.rows.ids() else {
                 return Some(0.0);
             };
@@ -137,15 +138,16 @@ impl Tally {
         })
     }
 
-    /// The mean of `of` over the first answer to each query, ignoring `None`. Returns 1 if there
-    /// are no values.
-    pub(crate) fn mean(&self, of: impl Fn(usize, &Hits, Nearer) -> Option<f64>) -> f64 {
+    /// The recalls that `judge` gives the first answer to each query, ignoring `None`.
+    pub(crate) fn recalls_by(
+        &self,
+        judge: impl Fn(usize, &Hits, Nearer) -> Option<f64>,
+    ) -> Recalls {
         let answers = self.answers.iter().enumerate();
         let found = answers.filter_map(|(query, answer)| {
             let answer = answer.as_ref()?;
-            of(query, &answer.hits, answer.nearer)
+            judge(query, &answer.hits, answer.nearer)
         });
-        let found: Vec<f64> = found.collect();
-        if found.is_empty() { 1.0 } else { found.iter().sum::<f64>() / found.len() as f64 }
+        found.collect()
     }
 }

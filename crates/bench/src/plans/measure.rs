@@ -3,6 +3,7 @@
 use super::Args;
 use super::filters::{Dice, Filters, Model};
 use crate::load::Queries;
+use crate::recalls::{BadAnswers, Recalls};
 use crate::truth::{Question, Truth};
 use serde::Serialize;
 use vicinal_client::proto::{PlanCandidate, PlanWay, SegmentPlan};
@@ -26,6 +27,7 @@ pub(super) struct Line {
     pub(super) rows: u64,
     /// The mean over the queries searched for; none if no row passes.
     pub(super) recall: Option<f64>,
+    pub(super) bad_answers: Option<BadAnswers>,
     /// The plans that were run, for each segment with passing rows.
     pub(super) segments: Vec<Vec<Way>>,
 }
@@ -81,7 +83,15 @@ pub(super) async fn measure(args: &Args) -> Result<Vec<Line>, Failure> {
             None => Model { rows: &anywhere, row: dice.place(anywhere.len()) },
         };
         let filter = filters.next(model, other);
-        let line = Line { filter, is_near, passing_rows: 0, rows, recall: None, segments: vec![] };
+        let line = Line {
+            filter,
+            is_near,
+            passing_rows: 0,
+            rows,
+            recall: None,
+            bad_answers: None,
+            segments: vec![],
+        };
         lines.push(measured(args, &collection, &queries, line).await?);
         bar.inc(1);
     }
@@ -113,21 +123,23 @@ async fn measured(
     let passing_rows = said.segments.iter().map(|segment| segment.passing_rows).sum();
     let segments = said.segments.iter().filter(|segment| segment.passing_rows > 0);
     let segments = segments.map(ways).collect();
-    let recall = if passing_rows == 0 {
+    let recalls = if passing_rows == 0 {
         None
     } else {
-        Some(recall(args, collection, queries, filter).await?)
+        Some(recalls(args, collection, queries, filter).await?)
     };
-    Ok(Line { passing_rows, segments, recall, ..line })
+    let recall = recalls.as_ref().map(Recalls::mean);
+    let bad_answers = recalls.as_ref().map(Recalls::bad_answers);
+    Ok(Line { passing_rows, segments, recall, bad_answers, ..line })
 }
 
-/// The mean recall over all queries.
-async fn recall(
+/// The recalls of all queries.
+async fn recalls(
     args: &Args,
     collection: &Collection,
     queries: &Queries,
     filter: Filter,
-) -> Result<f64, Failure> {
+) -> Result<Recalls, Failure> {
     let question =
         Question { filter: Some(filter.clone()), k: args.k, vector_column: &args.vector_column };
     let truth = Truth::ask(collection, queries, question).await?;
@@ -135,7 +147,7 @@ async fn recall(
     let search = search.vector_column(&args.vector_column).min_recall(args.min_recall);
     let found = search.filter(filter).send().await?;
     let recalls = found.hits.iter().enumerate().filter_map(|(at, hits)| truth.recall(at, hits));
-    Ok(recalls.sum::<f64>() / queries.len() as f64)
+    Ok(recalls.collect())
 }
 
 /// The plans that were run for a segment.

@@ -2,6 +2,7 @@
 
 use super::measure::{Line, Way};
 use super::statistics::{quantile, rank_correlation};
+use crate::recalls::BadAnswers;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 
@@ -35,7 +36,7 @@ fn fast(lines: &[&Line]) -> Option<f64> {
 
 /// Prints a line for each band.
 pub(super) fn print_bands(lines: &[Line], min_recall: f32) -> Result<(), Failure> {
-    let names = ["% pass", "filters", "recall", "fast enough %", "index %"];
+    let names = ["% pass", "filters", "recall", BadAnswers::HEADER, "fast enough %", "index %"];
     let columns: Vec<_> = names.map(|name| (name, Align::Right)).into_iter().collect();
     let mut grid = Grid::new(&[&columns[..], &[("", Align::Left)]].concat());
     for (at, most) in BANDS.iter().enumerate() {
@@ -44,11 +45,13 @@ pub(super) fn print_bands(lines: &[Line], min_recall: f32) -> Result<(), Failure
         let chosen = || band.iter().flat_map(|line| line.segments.iter().flatten());
         let chosen: Vec<_> = chosen().filter(|way| way.is_chosen).collect();
         let indexed = chosen.iter().filter(|way| way.effort > 0).count();
+        let bad_answers: Vec<_> = band.iter().filter_map(|line| line.bad_answers).collect();
         let is_kept = recall >= f64::from(min_recall);
         grid.row([
             format!("≤ {most}"),
             output::count(band.len() as u64),
             format!("{recall:.4}"),
+            BadAnswers::mean(&bad_answers).cell(),
             fast(&band).map_or_else(String::new, |fast| format!("{:.0}", 100.0 * fast)),
             format!("{:.0}", 100.0 * indexed as f64 / chosen.len().max(1) as f64),
             if is_kept { "" } else { "less than asked" }.to_owned(),
@@ -127,7 +130,15 @@ mod tests {
         let ways = us.into_iter().enumerate().map(way).collect();
         let recall = (passing_rows > 0).then_some(recall);
         let segments = if passing_rows > 0 { vec![ways] } else { Vec::new() };
-        Line { filter: "a = 1".into(), is_near: true, passing_rows, rows: 1_000, recall, segments }
+        Line {
+            filter: "a = 1".into(),
+            is_near: true,
+            passing_rows,
+            rows: 1_000,
+            recall,
+            bad_answers: None,
+            segments,
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@ use super::Args;
 use super::data::{PLACES, RecallData, VECTOR};
 use super::forms::{Form, FormSearch, expected};
 use crate::load::Queries;
+use crate::recalls::{BadAnswers, Recalls};
 use crate::truth::{QUERIES_PER_CALL, Question, Truth};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -31,12 +32,17 @@ pub(super) struct Cell {
     pub(super) min_recall: f32,
     /// The mean over the queries.
     pub(super) recall: f64,
+    /// Cells that --with reads may lack them.
+    pub(super) bad_answers: Option<BadAnswers>,
     /// The standard error of the mean recall over the queries.
     pub(super) standard_error: f64,
     /// The recall that the server expected.
     pub(super) expected: f64,
     /// The server's lower bound on the recall.
     pub(super) at_least: f64,
+    /// The share of the reports that had no bound. A batch has one report.
+    #[serde(default)]
+    pub(super) unbounded: f64,
     /// The evidence for `expected` and `at_least`.
     pub(super) grounds: String,
     pub(super) grounds_queries: u32,
@@ -211,6 +217,7 @@ fn cell(recalls: &[f64], told: &[ExpectedRecall]) -> Cell {
     let count = recalls.len();
     let recall = mean(&mut recalls.iter().copied(), count);
     let variance = mean(&mut recalls.iter().map(|each| (each - recall).powi(2)), count);
+    let unbounded_count = told.iter().filter(|told| told.at_least == 0.0).count();
     let last = told.last().copied().unwrap_or_default();
     Cell {
         queries: String::new(),
@@ -222,9 +229,11 @@ fn cell(recalls: &[f64], told: &[ExpectedRecall]) -> Cell {
         passing_rows: 0,
         min_recall: 0.0,
         recall,
+        bad_answers: Some(recalls.iter().copied().collect::<Recalls>().bad_answers()),
         standard_error: (variance / count.max(1) as f64).sqrt(),
         expected: mean(&mut told.iter().map(|told| told.mean.into()), told.len()),
         at_least: mean(&mut told.iter().map(|told| told.at_least.into()), told.len()),
+        unbounded: unbounded_count as f64 / told.len().max(1) as f64,
         grounds: name(last.grounds()),
         grounds_queries: last.queries,
     }
@@ -242,10 +251,12 @@ mod tests {
             grounds: RecallGrounds::Rows.into(),
             queries: 256,
         };
+        assert_eq!(cell(&[1.0], &[told(0.0), told(0.75)]).unbounded, 0.5);
         let cell = cell(&[0.5, 1.0, 0.5, 1.0], &[told(0.5), told(0.75)]);
         assert_eq!((cell.recall, cell.standard_error), (0.75, 0.125));
         assert_eq!((cell.expected, cell.at_least), (0.75, 0.625));
         assert_eq!((&*cell.grounds, cell.grounds_queries), ("rows", 256));
+        assert_eq!(cell.bad_answers, Some(BadAnswers { below_0_8: 0.5, below_0_5: 0.0 }));
         let held = Cell { min_recall: 0.8, ..cell };
         assert!(held.is_covered() && !held.is_kept() && !held.is_exact());
         assert!(!Cell { recall: 0.6, ..held }.is_covered());

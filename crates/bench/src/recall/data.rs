@@ -33,23 +33,47 @@ pub(super) struct RecallData {
     pub(super) sets: Vec<(PathBuf, Matrix<f32>)>,
 }
 
-impl RecallData {
-    /// Reads the files named by the flags.
-    pub(super) fn read(args: &Args) -> Result<Self, Failure> {
-        let mut base = VectorFile::open(&args.base, Role::Rows, None)?
-            .read_some(args.limit.unwrap_or(usize::MAX), &mut |_| true)?;
+/// Rows and queries as they were read or made up.
+pub(super) struct Source {
+    /// What errors call the rows.
+    pub(super) name: PathBuf,
+    pub(super) base: Matrix<f32>,
+    /// The queries by their name.
+    pub(super) sets: Vec<(PathBuf, Matrix<f32>)>,
+}
+
+impl Source {
+    fn new(args: &Args) -> Result<Self, Failure> {
+        let limit = args.limit.unwrap_or(usize::MAX);
+        if limit == 0 {
+            return Err(Failure::new("--limit is at least 1"));
+        }
+        if let Some(case) = args.made_up {
+            return Ok(case.make(limit));
+        }
+        let name = args.base.clone().expect("clap requires --base without --made-up");
+        let mut base =
+            VectorFile::open(&name, Role::Rows, None)?.read_some(limit, &mut |_| true)?;
         let mut sets = Vec::new();
         if let Some(count) = args.hold_out {
-            sets.push((args.base.clone(), hold_out(&mut base, count, &args.base)?));
+            sets.push((name.clone(), hold_out(&mut base, count, &name)?));
         }
         for path in &args.query {
             sets.push((path.clone(), VectorFile::open(path, Role::Queries, None)?.read()?));
         }
+        Ok(Self { name, base, sets })
+    }
+}
+
+impl RecallData {
+    /// Reads or makes up what the flags name.
+    pub(super) fn read(args: &Args) -> Result<Self, Failure> {
+        let Source { name, base, mut sets } = Source::new(args)?;
         for (_, queries) in &mut sets {
             queries.rows = queries.rows.min(args.queries_max);
             queries.values.truncate(queries.rows * queries.dim);
         }
-        let vectors = stored(&args.base, &base, args.element, args.metric)?;
+        let vectors = stored(&name, &base, args.element, args.metric)?;
         let places = |spread| places(&order(&vectors, spread));
         let (strewn, clump) = (places(Spread::Strewn), places(Spread::Clumped));
         Ok(Self { vectors, strewn, clump, sets })

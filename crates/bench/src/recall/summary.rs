@@ -1,12 +1,24 @@
 //! Summarizes all cells.
 
 use super::cells::Cell;
+use crate::recalls::BadAnswers;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 
 /// Prints a line for each cell.
 pub(super) fn print_cells(cells: &[Cell]) -> Result<(), Failure> {
-    let names = ["k", "passing", "asked", "found", "±", "expected", "at least", "by"];
+    let names = [
+        "k",
+        "passing",
+        "asked",
+        "found",
+        "±",
+        BadAnswers::HEADER,
+        "expected",
+        "at least",
+        "% no bound",
+        "by",
+    ];
     let columns = names.map(|name| (name, Align::Right));
     let left = [("queries", Align::Left), ("wanted", Align::Left), ("among", Align::Left)];
     let columns: Vec<_> = left.into_iter().chain(columns).chain([("", Align::Left)]).collect();
@@ -27,8 +39,10 @@ pub(super) fn print_cells(cells: &[Cell]) -> Result<(), Failure> {
             format!("{:.2}", cell.min_recall),
             format!("{:.4}", cell.recall),
             format!("{:.4}", cell.standard_error),
+            cell.bad_answers.map_or_else(String::new, BadAnswers::cell),
             format!("{:.4}", cell.expected),
             format!("{:.4}", cell.at_least),
+            format!("{:.0}", 100.0 * cell.unbounded),
             format!("{} {}", cell.grounds_queries, cell.grounds),
             verdict.to_owned(),
         ]);
@@ -36,11 +50,17 @@ pub(super) fn print_cells(cells: &[Cell]) -> Result<(), Failure> {
     grid.print()
 }
 
-/// One line for all cells, and one for those that an index was searched in.
+/// One line for all cells, and one for those that an index was searched in. A third counts
+/// the cells that lack bounds, since a bound of 0 always holds.
 pub(super) fn of(cells: &[Cell]) -> Vec<String> {
     let searched: Vec<_> = cells.iter().filter(|cell| !cell.is_exact()).collect();
     let all = line("all cells", &cells.iter().collect::<Vec<_>>());
-    vec![all, line("where an index was searched", &searched)]
+    let mut lines = vec![all, line("where an index was searched", &searched)];
+    let unbounded_count = cells.iter().filter(|cell| cell.unbounded > 0.0).count();
+    if unbounded_count > 0 {
+        lines.push(format!("cells with reports that had no bound: {unbounded_count}"));
+    }
+    lines
 }
 
 fn line(which: &str, cells: &[&Cell]) -> String {
@@ -76,9 +96,11 @@ mod tests {
             passing_rows: 10,
             min_recall: 0.9,
             recall,
+            bad_answers: None,
             standard_error: 0.0,
             expected: 0.95,
             at_least: 0.92,
+            unbounded: 0.0,
             grounds: grounds.into(),
             grounds_queries: 1,
         };
@@ -88,6 +110,9 @@ mod tests {
         assert!(said[0].ends_with("found in 75.0 %"), "{}", said[0]);
         assert!(said[1].contains(": 3; the bound holds in 33.3 %"), "{}", said[1]);
         assert!(said[1].contains("width is 0.0300"), "{}", said[1]);
+        assert_eq!(said.len(), 2);
+        let said = of(&[Cell { unbounded: 0.5, ..cell(1.0, "nothing") }]);
+        assert_eq!(said[2], "cells with reports that had no bound: 1");
         assert_eq!(of(&[])[0], "all cells: none");
     }
 }

@@ -137,6 +137,17 @@ fn print_segments(segments: &[StageSegment]) -> Result<(), Failure> {
         return Ok(());
     }
     let mut heads = ["segment", "rows", "pass"].map(|head| (head, Align::Right)).to_vec();
+    if segments.iter().all(|plan| plan.ways.is_empty()) {
+        let mut grid = Grid::new(&heads).whole(&[]);
+        for StageSegment { shard, segment, rows, passing_rows, .. } in segments {
+            grid.row([
+                format!("{shard}.{segment}"),
+                output::count(*rows),
+                output::count(*passing_rows),
+            ]);
+        }
+        return grid.print();
+    }
     heads.extend([("  way", Align::Left), ("predicted", Align::Right)]);
     let has_recall = segments.iter().any(|of| of.recall.is_some());
     if has_recall {

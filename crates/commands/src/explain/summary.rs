@@ -1,6 +1,6 @@
 //! A plan in a few lines: the way, the time and the recall.
 
-use super::{micros, model_line, node_line, phases, stages, way};
+use super::{is_concealed, micros, model_line, node_line, phases, stages, way};
 use crate::reading::print_missing;
 use crate::{far_work, recall};
 use std::collections::{BTreeMap, BTreeSet};
@@ -96,7 +96,8 @@ fn stage_way(stage: &StagePlan) -> String {
 fn time(said: &ExplainResponse) -> Option<String> {
     let known = |us: f64| (us > 0.0).then(|| micros(us));
     let predicted = known(said.predicted_latency_us)
-        .or_else(|| known(said.stages.iter().map(|of| of.predicted_us).sum()));
+        .or_else(|| known(said.stages.iter().map(|of| of.predicted_us).sum()))
+        .filter(|_| !is_concealed(said));
     match (said.analysis.as_ref().and_then(|of| known(of.total_us)), predicted) {
         (Some(took), Some(predicted)) => Some(format!("took {took}, predicted {predicted}")),
         (Some(took), None) => Some(format!("took {took}")),

@@ -202,7 +202,7 @@ impl Config {
         match self.exposed().next() {
             Some((key, address, _)) if !self.server.insecure && !self.needs_credentials() => {
                 let reason = format!(
-                    "is {address}, which others can reach, and there is no user or key; set auth.required: always to get an admin key, use 127.0.0.1, or set server.insecure: true on a network you trust"
+                    "is {address}, which others can reach, and there is no user or key; set auth.required: always (VICINAL_AUTH__REQUIRED=always) to get an admin key, use 127.0.0.1, or set server.insecure: true (VICINAL_SERVER__INSECURE=true) on a network you trust"
                 );
                 Err(ConfigError::Value { key, reason })
             }

@@ -206,8 +206,8 @@ fn describe_index(
             "; this index reaches recall {reached:.3} at best, so searches that ask for more compare every row"
         );
     }
-    let learned = built.and_then(|built| built.learned_curves().clone());
-    let learned = learned.as_ref().and_then(|curves| curves.first());
+    let learned = built.and_then(|built| built.learned().curve(built.measured()?));
+    let learned = learned.as_ref();
     SegmentIndexDescription {
         column: column.name.clone(),
         index: sealed.index_name(id),

@@ -4,10 +4,12 @@
 //! engine exports and imports the files. The caller decides where they are stored. The pack of a far
 //! segment counts as one of the files. It comes from the store and goes back there, past the disk.
 
+mod descent;
 mod replicas;
 mod restore;
 mod tenant;
 
+pub use descent::Descent;
 pub(crate) use restore::is_refusal;
 pub use restore::{RestoreAs, StagedFile, Staging};
 pub use tenant::TenantRestore;
@@ -24,7 +26,7 @@ use replicas::RemoteFile;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use vicinal_shard::document::{CLUSTER, FAR, Feature, LONG_TEXTS};
-use vicinal_shard::{FeedMark, document, take_splits};
+use vicinal_shard::{Background, FeedMark, Suspect, document, take_splits};
 use vicinal_shard::{
     PinnedShard, is_of_far_segments, is_of_long_texts, is_of_replicas, packs_of_state,
 };
@@ -47,6 +49,9 @@ pub struct SnapshotCollection {
     /// The number that it shares with its clones, by which an erasure finds it under any name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub family: Option<vicinal_types::CollectionId>,
+    /// If it was restored: a mark of the [`Descent`] of its source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    ancestor: Option<String>,
     /// In Base64.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     cursor: String,
@@ -88,7 +93,7 @@ pub struct PinnedFile {
 
 /// Where a pinned file is.
 enum Source {
-    Here(SectionFile),
+    Here { file: SectionFile, suspect: Suspect, background: Arc<Background> },
     There(RemoteFile),
     Store { tiers: Arc<Tiers>, pack: StoredPack, _hold: Hold },
 }
@@ -104,9 +109,14 @@ struct ShardPin {
 
 impl ShardPin {
     /// The pin of a replica on this node.
-    fn of(slots: SlotRange, pinned: PinnedShard, tiers: &Arc<Tiers>) -> Result<Self> {
-        let named =
-            |(name, file)| PinnedFile { name: file_name(slots, name), source: Source::Here(file) };
+    fn of(slots: SlotRange, pinned: PinnedShard, collection: &CollectionHandle) -> Result<Self> {
+        let background = collection.engine.background();
+        let tiers = background.tiers();
+        let named = |(name, file): (String, SectionFile)| {
+            let suspect = Suspect { collection: collection.id, file: name.clone(), checked: None };
+            let source = Source::Here { file, suspect, background: Arc::clone(background) };
+            PinnedFile { name: file_name(slots, name), source }
+        };
         let files = pinned.files.into_iter().map(named).collect();
         Self { slots, state: pinned.state, rows: pinned.rows, files }.with_packs(tiers)
     }
@@ -194,7 +204,7 @@ impl PinnedFile {
     /// Its length.
     pub fn bytes_len(&self) -> u64 {
         match &self.source {
-            Source::Here(file) => file.bytes_len(),
+            Source::Here { file, .. } => file.bytes_len(),
             Source::There(file) => file.info.bytes,
             Source::Store { pack, .. } => pack.bytes,
         }
@@ -203,7 +213,7 @@ impl PinnedFile {
     /// Its SHA-256 in hex, if that is known without reading it. So it is for a pack.
     pub fn sha256(&self) -> Option<&str> {
         match &self.source {
-            Source::Here(_) | Source::There(_) => None,
+            Source::Here { .. } | Source::There(_) => None,
             Source::Store { pack, .. } => Some(&pack.sha256),
         }
     }
@@ -212,20 +222,23 @@ impl PinnedFile {
     /// in memory at once, and its damage may show only after the last one.
     pub fn parts<'a>(&'a self, cancel: &'a Cancel) -> Box<dyn Iterator<Item = Result<Bytes>> + 'a> {
         match &self.source {
-            Source::Here(_) | Source::There(_) => Box::new(std::iter::once(self.read(cancel))),
+            Source::Here { .. } | Source::There(_) => Box::new(std::iter::once(self.read(cancel))),
             Source::Store { tiers, pack, .. } => Box::new(tiers.stream(pack, cancel)),
         }
     }
 
     /// Its bytes, checked for damage. A file of another node is fetched first, and takes room on
-    /// this node's disk while the bytes live. A pack is read into memory.
+    /// this node's disk while the bytes live. A pack is read into memory. Damage starts a repair.
     ///
     /// # Errors
     /// `Corrupt` naming the file and what is wrong with it. `Unavailable` if its node or the store
     /// does not give it, `Exhausted` if the disk has no room for it.
     pub fn read(&self, cancel: &Cancel) -> Result<Bytes> {
         match &self.source {
-            Source::Here(file) => Ok(file.verify_all().map(|()| file.bytes())?),
+            Source::Here { file, suspect, background } => {
+                file.verify_all().inspect_err(|_| background.checks().suspect(suspect.clone()))?;
+                Ok(file.bytes())
+            }
             Source::There(file) => file.read(cancel),
             Source::Store { .. } => {
                 Ok(self.parts(cancel).collect::<Result<Vec<_>>>()?.concat().into())
@@ -254,6 +267,7 @@ impl CollectionHandle {
         loop {
             let live = self.live()?;
             let pinned = self.pin_shards(&live, cancel);
+            self.engine.catalogue().await_names();
             // Each repetition needs another split, so they end.
             if self.live()?.info.shard_count == live.info.shard_count {
                 return pinned;
@@ -267,9 +281,8 @@ impl CollectionHandle {
         } else {
             live.shards.view(false)?;
             self.seal_all(&live.shards, cancel)?;
-            let tiers = self.engine.background().tiers();
             let pin =
-                |of: &Member| ShardPin::of(of.slots, live.shards.shard(of)?.files().pin()?, tiers);
+                |of: &Member| ShardPin::of(of.slots, live.shards.shard(of)?.files().pin()?, self);
             live.shards.members().iter().map(pin).collect::<Result<_>>()?
         };
         let (mut rows, mut shards, mut files) = (0, Vec::new(), Vec::new());
@@ -301,6 +314,7 @@ impl CollectionHandle {
             cursor: BASE64_STANDARD.encode(cursor.encode()),
             aliases: catalogue.names().aliases_of(live.info.id),
             family: Some(entry.family(live.info.id)),
+            ancestor: entry.restored.as_ref().and_then(descent::ancestor),
             rows,
             state: only.map(|only| only.state).unwrap_or_default(),
             shards,

@@ -94,8 +94,13 @@ impl Cluster {
             };
         }
         let Some(change) = next_change(&status.members, wanted) else { return };
+        let roster = self.peers.roster();
         let note = move |outcome: Result<Members, ProposeError>| match outcome {
-            Ok(members) => tracing::info!(%group, ?members, "a group has new members"),
+            Ok(members) => {
+                let voters = roster.describe(members.voters.iter().map(|voter| voter.node));
+                let learners = roster.describe(members.learners.iter().map(|learner| learner.node));
+                tracing::info!(%group, "a group has new members: voters are on {voters}, and learners on {learners}");
+            }
             // Most often a learner has not caught up yet. The next round tries again.
             Err(error) => tracing::debug!(%group, "{error}"),
         };

@@ -64,13 +64,13 @@ impl Steward {
         let repairs = placement.repairs();
         if !repairs.is_empty() || !placement.are_nodes_calm() {
             self.disturbed = now;
-            return wished(&overview, repairs);
+            return wished(cluster, &overview, repairs);
         }
         let calm = now.saturating_duration_since(self.disturbed);
         let has_waited = |wait: Duration| calm >= wait.min(cluster.setting(|it| it.replace_after));
         let may_move = placement.are_shards_settled() && has_waited(BALANCE_AFTER);
         if let Some(step) = placement.balancing_move().filter(|_| may_move) {
-            return wished(&overview, vec![step]);
+            return wished(cluster, &overview, vec![step]);
         }
         if !has_waited(LEADERS_AFTER) {
             return None;
@@ -109,9 +109,16 @@ fn forgotten(shard: &ShardOverview) -> Option<ShardChange> {
     (shard.are_members_known() && !out.is_empty()).then(|| shard.change(CopiesChange::Forget(out)))
 }
 
-fn wished(overview: &Overview, wishes: Vec<(GroupId, Wish)>) -> Option<ClusterCommand> {
+fn wished(
+    cluster: &Cluster,
+    overview: &Overview,
+    wishes: Vec<(GroupId, Wish)>,
+) -> Option<ClusterCommand> {
     let change = |(group, wish): (GroupId, Wish)| {
-        tracing::info!(shard = %group, ?wish.voters, ?wish.readers, "replicas move: {}", wish.reason);
+        let roster = cluster.peers.roster();
+        let voters = roster.describe(wish.voters.iter().copied());
+        let readers = roster.describe(wish.readers.iter().copied());
+        tracing::info!(shard = %group, "replicas move: {}; voters will be on {voters}, and readers on {readers}", wish.reason);
         let shard = overview.shards.iter().find(|shard| shard.place.group == group)?;
         Some(shard.change(wish.into()))
     };

@@ -3,7 +3,7 @@
 use super::CollectionHandle;
 use crate::request::Collection;
 use crate::resources::sights::only_key;
-use vicinal_filter::RowFilter;
+use vicinal_filter::{Filter, RowFilter};
 use vicinal_segment::{filter_of_keys, fixed_keys};
 use vicinal_shard::{Selection, Update, Write, validate};
 use vicinal_types::{Column, Error, Result, ShardId, TenantKey};
@@ -102,7 +102,13 @@ impl CollectionHandle {
         let Some(key) = &self.key else { return Ok(None) };
         let within = |filter: &RowFilter| -> Result<RowFilter> {
             // Checked alone first, so that an error points into the caller's own text.
-            self.resources().compile(&*self.live()?, Some(filter))?;
+            let now = i64::try_from(self.resources().clock.unix_micros()).unwrap_or(i64::MAX);
+            Filter::new(
+                &filter.expression,
+                &self.live()?.info.spec.schema,
+                &filter.parameters,
+                now,
+            )?;
             Ok(self.filter_of_tenant(key)?.and(filter)?)
         };
         Ok(match write {

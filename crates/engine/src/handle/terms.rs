@@ -1,5 +1,6 @@
 //! The terms on which one caller uses a collection.
 
+use super::CollectionHandle;
 use crate::journal::Journal;
 use crate::resources::Resources;
 use std::sync::Arc;
@@ -31,6 +32,13 @@ pub struct KeyQuota {
     limits: Quota,
     /// Those of the node, with the key's meter among the quotas.
     pub(crate) resources: Arc<Resources>,
+}
+
+impl CollectionHandle {
+    /// Counts a request as [`admit`](Self::admit) does, but never refuses it. Later ones wait for the debt.
+    pub fn charge_request(&self, bytes: u64) {
+        self.engine.quotas().charge_request(&self.info, bytes);
+    }
 }
 
 impl KeyQuota {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use vicinal_cluster::Incarnation;
 use vicinal_shard::command::format::FEATURE_LEVEL;
 use vicinal_shard::document::Later;
-use vicinal_types::NodeId;
+use vicinal_types::{NodeId, node_name};
 
 /// Where a node can be reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,6 +105,17 @@ impl Roster {
     /// A higher number than the last may belong to a node that this list does not know yet.
     pub(crate) fn was_removed(&self, node: NodeId) -> bool {
         node <= self.last && !self.nodes.contains_key(&node)
+    }
+
+    /// Lists nodes for the log, each with its name unless it was removed.
+    pub(crate) fn describe(&self, nodes: impl Iterator<Item = NodeId>) -> String {
+        let described = Vec::from_iter(nodes.map(|node| match self.nodes.get(&node) {
+            Some(entry) => {
+                format!("node {node} ({})", node_name(&entry.applicant.contact.peer_address))
+            }
+            None => format!("node {node}"),
+        }));
+        if described.is_empty() { "no node".to_owned() } else { described.join(", ") }
     }
 
     pub(crate) fn is_draining(&self, node: NodeId) -> bool {

@@ -2,19 +2,24 @@
 
 mod groups;
 mod keys;
+mod members;
 mod parts;
+mod steps;
 mod tally;
 
 pub(crate) use keys::KeyColumn;
+pub(crate) use steps::row_steps;
 
+use super::Reading;
 use crate::handle::CollectionHandle;
 use crate::paging::scalar_column::Scalar;
 use crate::request::Done;
 use crate::request::groups::{GroupColumn, GroupOrder};
 use groups::Groups;
+use members::{Members, Numbered};
 use tally::Tally;
 use vicinal_filter::RowFilter;
-use vicinal_segment::{GroupTexts, Passing, Rows, SegmentView};
+use vicinal_segment::{AnswerMemory, GroupTexts, Passing, Rows, SearchMemory, SegmentView, Size};
 use vicinal_shard::command::NeededLevel;
 use vicinal_types::{Cancel, Error, Result, ScalarValue, Schema, limits};
 
@@ -91,6 +96,20 @@ pub struct Group {
     pub values: Vec<Option<ScalarValue>>,
 }
 
+impl Group {
+    /// Its memory.
+    fn bytes(&self) -> usize {
+        let inner = |value: &ScalarValue| match value {
+            ScalarValue::Text(text) => text.len(),
+            ScalarValue::Array(items) => size_of_val(&items[..]),
+            ScalarValue::Bool(_) | ScalarValue::Int(_) | ScalarValue::Float(_) => 0,
+        };
+        let values = self.keys.iter().chain(&self.values);
+        let bytes = values.map(|value| size_of_val(value) + value.as_ref().map_or(0, inner));
+        size_of::<Self>() + bytes.sum::<usize>()
+    }
+}
+
 impl Function {
     /// Its name in messages and on command lines.
     pub fn name(self) -> &'static str {
@@ -109,16 +128,22 @@ impl CollectionHandle {
     /// run on a pool.
     pub fn aggregate(&self, asked: Aggregate, cancel: Cancel, done: Done<Aggregated>) {
         let checked = asked.check_limits(self.engine.catalogue().level_in_force());
-        let reading = checked.and_then(|()| self.reading(asked.filter.as_ref(), asked.partial_ok));
+        let reading =
+            checked.and_then(|()| self.reading(asked.filter.as_ref(), asked.partial_ok, &cancel));
         let reading = match reading {
             Ok(reading) => reading,
             Err(error) => return done(Err(error)),
         };
-        let nanos = asked.nanos(reading.view.live_count());
+        let mut nanos = asked.nanos(reading.view.live_count());
+        let inline_nanos_max = self.engine.resources().inline_nanos_max();
+        if nanos <= inline_nanos_max && asked.may_exceed(inline_nanos_max, &reading) {
+            nanos = inline_nanos_max + 1;
+        }
+        let memory = self.engine.resources().searches.begin(cancel.clone());
         let texts = self.engine.resources().group_texts(limits::GROUP_BYTES_MAX);
         self.engine.read(reading, nanos, cancel, done, move |reading, cancel| {
             let schema = &reading.live.info.spec.schema;
-            let mut pass = Pass::new(schema, &asked, texts, cancel)?;
+            let mut pass = Pass::new(schema, &asked, texts, memory, cancel)?;
             for segment in &reading.view.segments {
                 let passing = reading.passing(segment, cancel)?;
                 match segment {
@@ -133,6 +158,16 @@ impl CollectionHandle {
             if reading.live.shards.is_part() { pass.share() } else { pass.finish(&asked) }
         });
     }
+
+    /// Reserves the memory of groups whose message has so many bytes, until it is sent.
+    ///
+    /// # Errors
+    /// `Exhausted` if other answers leave no room.
+    pub fn reserve_groups(&self, bytes: usize) -> Result<AnswerMemory> {
+        let room = self.engine.resources().room().unbounded();
+        room.take(std::iter::once(Size::of_bytes(bytes)));
+        room.check()
+    }
 }
 
 impl Aggregate {
@@ -140,6 +175,23 @@ impl Aggregate {
     fn nanos(&self, rows: u64) -> u64 {
         let (keys, figures) = (self.group_by.len() as u64, self.figures.len() as u64);
         rows.saturating_mul(ROW_NANOS + keys * KEY_NANOS + figures * FIGURE_NANOS)
+    }
+
+    /// Whether large values may make it take longer than `nanos`, however few the rows are.
+    fn may_exceed(&self, nanos: u64, reading: &Reading) -> bool {
+        let keys = self.group_by.iter().map(|key| &key.column);
+        let figures = self.figures.iter().filter(|figure| figure.function != Function::Count);
+        let mut steps = 0;
+        for name in keys.chain(figures.map(|figure| &figure.column)) {
+            match Scalar::named(&reading.live.info.spec.schema, name) {
+                Ok(column) if column.scalar.item().is_none() => {
+                    steps += row_steps(column, &reading.view)
+                }
+                // By arrays or paths, a single row may be in all groups. The pass refuses a wrong name.
+                Ok(_) | Err(_) => return true,
+            }
+        }
+        reading.view.live_count().saturating_mul(steps * KEY_NANOS) > nanos
     }
 
     fn check_limits(&self, level: u32) -> Result<()> {
@@ -167,12 +219,16 @@ struct Pass<'a> {
     /// Row counts, in total and per group.
     total: u64,
     rows: Vec<u64>,
-    /// The rows of the current batch and the group of each. A row appears once for each of its
-    /// groups.
-    batch: Vec<u32>,
-    group_of: Vec<u32>,
     texts: GroupTexts,
+    memory: SearchMemory,
     cancel: &'a Cancel,
+}
+
+/// Some rows of a block, with their values in each grouping column.
+struct Batch<'a> {
+    block: &'a Rows,
+    rows: &'a [u32],
+    columns: Vec<Numbered>,
 }
 
 impl<'a> Pass<'a> {
@@ -180,6 +236,7 @@ impl<'a> Pass<'a> {
         schema: &'a Schema,
         asked: &Aggregate,
         texts: GroupTexts,
+        memory: SearchMemory,
         cancel: &'a Cancel,
     ) -> Result<Self> {
         let figure = |figure: &Figure| -> Result<(Scalar<'a>, Tally)> {
@@ -188,9 +245,8 @@ impl<'a> Pass<'a> {
         };
         let figures = asked.figures.iter().map(figure).collect::<Result<_>>()?;
         let groups = Groups::new(schema, &asked.group_by)?;
-        let (rows, batch, group_of) = (Vec::new(), Vec::new(), Vec::new());
-        let mut pass = Self { groups, figures, total: 0, rows, batch, group_of, texts, cancel };
-        pass.make_room();
+        let mut pass = Self { groups, figures, total: 0, rows: Vec::new(), texts, memory, cancel };
+        pass.make_room()?;
         Ok(pass)
     }
 
@@ -200,49 +256,79 @@ impl<'a> Pass<'a> {
         let passing = passing.rows.as_deref();
         let passes = |row: &u32| passing.is_none_or(|passing| passing.contains(first_row + *row));
         let mut left = (0..rows.len()).filter(passes);
+        let mut waiting = Vec::new();
         loop {
             self.cancel.check()?;
-            self.batch.clear();
-            self.batch.extend(left.by_ref().take(BATCH_ROWS));
-            if self.batch.is_empty() {
+            waiting.extend(left.by_ref().take(BATCH_ROWS - waiting.len()));
+            if waiting.is_empty() {
                 return Ok(());
             }
-            self.take_batch(rows)?;
+            let count = self.groups.fitting(rows, &waiting);
+            let columns = self.groups.number(rows, &waiting[..count], &self.texts, self.cancel)?;
+            let members =
+                Members { positions: (0..).take(count).collect(), groups: vec![0; count] };
+            self.divide(&Batch { block: rows, rows: &waiting[..count], columns }, 0, members)?;
+            self.total += count as u64;
+            waiting.drain(..count);
         }
     }
 
-    fn take_batch(&mut self, rows: &Rows) -> Result<()> {
-        self.total += self.batch.len() as u64;
-        self.groups.assign(rows, &mut self.batch, &self.texts, &mut self.group_of)?;
-        self.make_room();
-        for &group in &self.group_of {
+    /// Divides members of the groups of the columns before `column` by the other columns, and adds them.
+    fn divide(&mut self, batch: &Batch<'_>, column: usize, members: Members) -> Result<()> {
+        let Some(numbered) = batch.columns.get(column) else { return self.add(batch, members) };
+        let cancel = self.cancel;
+        numbered.spread(members, cancel, |mut piece, numbers| {
+            self.groups.join(column, &mut piece.groups, &numbers)?;
+            self.divide(batch, column + 1, piece)
+        })
+    }
+
+    /// Adds members to the counts and figures of their groups.
+    fn add(&mut self, batch: &Batch<'_>, members: Members) -> Result<()> {
+        self.make_room()?;
+        let Members { positions, groups } = members;
+        for &group in &groups {
             self.rows[group as usize] += 1;
         }
+        let rows: Vec<_> = positions.into_iter().map(|at| batch.rows[at as usize]).collect();
         let mut bytes = self.groups.bytes();
         for (column, tally) in &mut self.figures {
-            let (array, places) = column.values(rows, &self.batch);
-            tally.add(column.scalar, &array, &places, &self.group_of);
+            let mut start = 0;
+            while start < rows.len() {
+                let mut end = rows.len();
+                if matches!(tally, Tally::Texts { .. }) {
+                    // Each member may copy its text.
+                    self.cancel.check()?;
+                    end = start + steps::fitting(*column, batch.block, &rows[start..]);
+                }
+                let (array, places) = column.values(batch.block, &rows[start..end]);
+                tally.add(column.scalar, &array, &places, &groups[start..end]);
+                self.texts.replace(bytes + tally.bytes())?;
+                start = end;
+            }
             bytes += tally.bytes();
-            self.texts.replace(bytes)?;
         }
         self.texts.replace(bytes)
     }
 
-    /// Initialises the counts and figures of new groups.
-    fn make_room(&mut self) {
+    /// Charges and initialises the counts and figures of new groups.
+    fn make_room(&mut self) -> Result<()> {
         let count = self.groups.len();
+        let figures =
+            self.figures.iter().map(|(_, tally)| count * tally.group_bytes() + tally.bytes());
+        self.memory
+            .set(self.groups.memory_bytes() + count * size_of::<u64>() + figures.sum::<usize>())?;
         self.rows.resize(count, 0);
         self.figures.iter_mut().for_each(|(_, tally)| tally.make_room(count));
+        Ok(())
     }
 
     fn finish(self, asked: &Aggregate) -> Result<Aggregated> {
         let count = self.groups.len();
+        let ranks = self.groups.ranks(asked.order, self.cancel)?;
         let mut order: Vec<usize> = (0..count).collect();
         order.sort_unstable_by(|&a, &b| {
-            asked
-                .order
-                .of_rows(self.rows[a], self.rows[b])
-                .then_with(|| self.groups.compare(asked.order, a, b))
+            asked.order.of_rows(self.rows[a], self.rows[b]).then_with(|| ranks[a].cmp(&ranks[b]))
         });
         order.truncate(asked.limit);
         self.answer(&order, Tally::value)
@@ -268,10 +354,11 @@ impl<'a> Pass<'a> {
             rows: self.rows[at],
             values: self.figures.iter().map(|(_, tally)| figure(tally, at)).collect(),
         };
+        let charged = |group: Group| self.memory.take(group.bytes()).map(|()| group);
         Ok(Aggregated {
             rows: self.total,
             group_count: self.groups.len() as u64,
-            groups: order.iter().map(group).collect(),
+            groups: order.iter().map(group).map(charged).collect::<Result<_>>()?,
         })
     }
 }

@@ -15,6 +15,9 @@ use vicinal_types::{Cancel, Result, RowBatch, limits};
 /// Most gRPC libraries take messages of this size without being told.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 
+/// As JSON, every row repeats the names of its columns. Those of one page take at most so much.
+const PAGE_NAME_BYTES_MAX: usize = 8 << 20;
+
 /// Roughly how long copying a page takes. It is enough to send the work to a pool.
 const PAGE_NANOS: u64 = 4_000_000;
 
@@ -84,7 +87,7 @@ impl CollectionHandle {
     /// A reading whose declaration and shards are of the same moment.
     fn settled_reading(&self, rows: &Count, cancel: &Cancel) -> Result<Reading> {
         loop {
-            let mut reading = self.reading(rows.filter.as_ref(), rows.partial_ok)?;
+            let mut reading = self.reading(rows.filter.as_ref(), rows.partial_ok, cancel)?;
             reading.view = match &reading.keys {
                 Some(keys) => reading.live.shards.view_of(keys, Moments::One, rows.partial_ok)?,
                 None => reading.live.shards.view_at_once(rows.partial_ok)?,
@@ -143,7 +146,9 @@ impl Pager {
         let far: Vec<_> = reading.view.segments.iter().map(|segment| segment.far()).collect();
         let usual: Vec<_> =
             far.iter().map(|far| far.map_or(0, FarColumns::usual_scalar_bytes)).collect();
-        let rows = self.places(reading, from).take(limits::FETCH_ROWS_MAX);
+        let name_bytes: usize = schema.columns().iter().map(|column| column.name.len()).sum();
+        let rows_max = limits::FETCH_ROWS_MAX.min(PAGE_NAME_BYTES_MAX / name_bytes.max(1));
+        let rows = self.places(reading, from).take(rows_max);
         let rows = rows.map(|(place, row)| (place, source(&reading.view, place.segment, row)));
         let rows = self
             .fitting(rows, |(place, source)| wanted.size(*source).most() + usual[place.segment]);

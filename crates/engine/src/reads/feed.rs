@@ -148,7 +148,7 @@ impl CollectionHandle {
     /// Reads a page of the feed. Only a fresh replica may refuse a cursor for good, and another may have
     /// a longer past. Such a refusal has [`Error::earliest_micros`].
     pub fn changes(&self, asked: Changes, cancel: Cancel, done: Done<ChangesPage>) {
-        let (reading, visibility) = match self.feed_reading(&asked) {
+        let (reading, visibility) = match self.feed_reading(&asked, &cancel) {
             Ok(both) => both,
             Err(error) => return done(Err(error)),
         };
@@ -180,15 +180,15 @@ impl CollectionHandle {
         (live.info.schema_version > cursor.schema_version).then_some(true).or(has_passed)
     }
 
-    fn feed_reading(&self, asked: &Changes) -> Result<(Reading, Visibility)> {
+    fn feed_reading(&self, asked: &Changes, cancel: &Cancel) -> Result<(Reading, Visibility)> {
         if self.engine.history_keep().is_zero() {
             return Err(Error::invalid(
                 "the feed needs the past, and history.keep_s is 0; set it to the longest pause of a reader",
             )
             .because(Reason::HistoryOff));
         }
-        let reading = self.reading(asked.filter.as_ref(), false)?;
-        let visibility = Visibility::new(self, &reading, asked)?;
+        let reading = self.reading(asked.filter.as_ref(), false, cancel)?;
+        let visibility = Visibility::new(self, &reading, asked, cancel)?;
         Ok((reading.without_filter(), visibility))
     }
 

@@ -24,7 +24,7 @@ const MARK_BYTES: usize = 32;
 /// A place in the changes of a collection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeedCursor {
-    pub(super) origin: ([u8; 16], CollectionId),
+    pub(crate) origin: ([u8; 16], CollectionId),
     pub(super) schema_version: u32,
     /// Numbers are never used again, so all higher ones were added later.
     pub(super) last_column: ColumnId,

@@ -75,7 +75,7 @@ impl CollectionHandle {
         let (view, places) = live.shards.locate(RowNames::new(ids, key.as_ref()), *partial_ok)?;
         let sources = places.iter().map(|place| source(&view, place.segment, place.row));
         let mut sources: Vec<_> = sources.collect();
-        if let Some(living) = self.compile(&live, None)? {
+        if let Some(living) = self.compile(&live, None, cancel)? {
             let places = Vec::from_iter(places.iter().map(|place| (place.segment, place.row)));
             let passing = living.passing_places(&view, &places, cancel)?;
             let living = (0..).zip(sources).filter(|(at, _)| passing.contains(*at));
@@ -108,7 +108,7 @@ impl CollectionHandle {
     /// which [`missing_rows`](Self::missing_rows) names. A cheap request finishes before this
     /// returns. Others run on a pool.
     pub fn count(&self, Count { filter, partial_ok }: &Count, cancel: Cancel, done: Done<u64>) {
-        let reading = match self.reading(filter.as_ref(), *partial_ok) {
+        let reading = match self.reading(filter.as_ref(), *partial_ok, &cancel) {
             Ok(reading) => reading,
             Err(error) => return done(Err(error)),
         };
@@ -126,7 +126,7 @@ impl CollectionHandle {
                 "limit {limit} of a scroll is not between 1 and {max}"
             ))));
         }
-        let reading = match self.reading(scroll.filter.as_ref(), scroll.partial_ok) {
+        let reading = match self.reading(scroll.filter.as_ref(), scroll.partial_ok, &cancel) {
             Ok(reading) => reading,
             Err(error) => return done(Err(error)),
         };

@@ -59,11 +59,13 @@ struct First<'a> {
 impl CollectionHandle {
     /// Lists tenants with their sizes. A cheap request finishes before this returns.
     pub fn tenants(&self, asked: ListTenants, cancel: Cancel, done: Done<TenantPage>) {
-        let reading =
-            match self.check_list(&asked).and_then(|()| self.reading(None, asked.partial_ok)) {
-                Ok(reading) => reading,
-                Err(error) => return done(Err(error)),
-            };
+        let reading = match self
+            .check_list(&asked)
+            .and_then(|()| self.reading(None, asked.partial_ok, &cancel))
+        {
+            Ok(reading) => reading,
+            Err(error) => return done(Err(error)),
+        };
         let nanos = |segment: &SegmentView| match segment {
             SegmentView::Sealed(sealed) if sealed.file.is_shared() => {
                 RUN_NANOS * asked.limit as u64

@@ -136,6 +136,15 @@ impl QuotaBook {
         Ok(())
     }
 
+    /// Counts a request of `bytes` bytes, even if the quotas are used up.
+    pub(crate) fn charge_request(&self, collection: &Collection, bytes: u64) {
+        let now = self.clock.now();
+        for meter in self.of(collection) {
+            meter.requests.charge(1.0, now);
+            meter.bytes.charge(bytes as f64, now);
+        }
+    }
+
     /// Admits work. Its time is [charged](Self::charge_cpu) once it is known.
     ///
     /// # Errors

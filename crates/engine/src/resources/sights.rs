@@ -5,7 +5,7 @@ use crate::catalogue::{LiveCollection, Moments};
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, View, fixed_keys, have_windows, without_keys};
-use vicinal_types::{Result, TenantKey};
+use vicinal_types::{Cancel, ErrorKind, Result, TenantKey};
 
 /// What a read sees.
 pub(crate) struct Sight {
@@ -26,14 +26,17 @@ impl Resources {
         live: &LiveCollection,
         filter: Option<&RowFilter>,
         partial_ok: bool,
+        cancel: &Cancel,
     ) -> Result<Sight> {
         let keys = filter.and_then(|filter| fixed_keys(&live.info.spec.schema, filter));
         let (filter, view) = match (&keys, filter) {
             (Some(keys), Some(filter)) => (
-                self.compile_within(live, filter, keys)?,
+                self.compile_within(live, filter, keys, cancel)?,
                 live.shards.view_of(keys, Moments::Apart, partial_ok)?,
             ),
-            (None, _) | (_, None) => (self.compile(live, filter)?, live.shards.view(partial_ok)?),
+            (None, _) | (_, None) => {
+                (self.compile(live, filter, cancel)?, live.shards.view(partial_ok)?)
+            }
         };
         Ok(Sight { view, filter, keys })
     }
@@ -44,14 +47,19 @@ impl Resources {
         live: &LiveCollection,
         filter: &RowFilter,
         keys: &[TenantKey],
+        cancel: &Cancel,
     ) -> Result<Option<CompiledFilter>> {
         if !have_windows(keys) {
-            return self.compile(live, Some(filter));
+            return self.compile(live, Some(filter), cancel);
         }
         let left = without_keys(&live.info.spec.schema, filter)?;
-        // An error should point into the caller's own text.
-        self.compile(live, left.as_ref())
-            .or_else(|error| self.compile(live, Some(filter)).and(Err(error)))
+        match self.compile(live, left.as_ref(), cancel) {
+            // The error should point into the caller's own text.
+            Err(error) if error.kind() == ErrorKind::Invalid => {
+                self.compile(live, Some(filter), cancel).and(Err(error))
+            }
+            outcome => outcome,
+        }
     }
 }
 

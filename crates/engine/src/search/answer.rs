@@ -149,9 +149,15 @@ impl Plan {
         (self.search.inner_radius.is_none() || recall == Recall::EXACT).then_some(recall)
     }
 
-    /// The weaker of the segments' planned recall and the recall of searches that went farther.
+    /// The weaker of the segments' recall and that of searches that went farther. Before a run, it is the
+    /// planned one.
     pub(super) fn recall_so_far(&self) -> Recall {
-        let parts = self.parts.iter().map(|part| (part.passing.count, part.recall));
+        // A further round, or a shared scan, passes its recall on to single queries.
+        let queries = if self.is_derived { 1 } else { self.query_count() };
+        let climbed = self.shortfall.of_climbs(queries);
+        let parts = self.parts.iter().map(|part| {
+            (part.passing.count, climbed.filter(|_| part.climb.is_some()).unwrap_or(part.recall))
+        });
         self.shortfall.recall(Recall::of_segments(parts))
     }
 }

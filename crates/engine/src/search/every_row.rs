@@ -55,6 +55,9 @@ impl Plan {
                 distances += batch.len() as u64;
                 for (&row, &key) in batch.iter().zip(&*keys) {
                     if self.keys.contains(key) {
+                        if let Kind::Groups(grouping) = &self.kind {
+                            grouping.check_time((rows, row), &self.cancel)?;
+                        }
                         show(Candidate { key, segment: at, row: first_row + row }, (rows, row));
                     }
                 }

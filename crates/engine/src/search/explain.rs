@@ -40,6 +40,8 @@ struct Measured {
     pages: u64,
     found: u64,
     thread: String,
+    /// How a search for a recall has ended.
+    ending: Option<&'static str>,
 }
 
 impl Explaining {
@@ -280,7 +282,9 @@ impl Plan {
             parts.chunk_by(|a, b| a.segment == b.segment).filter(|of| !self.is_far(of[0].segment))
         {
             let at = of_segment[0].segment;
-            explanation.segments[at].analysis = Some(self.together(at, of_segment));
+            let ExplainedSegment { analysis, ways, chosen, .. } = &mut explanation.segments[at];
+            *analysis = Some(self.together(at, of_segment));
+            ways[*chosen].reason = of_segment[0].ending.unwrap_or(ways[*chosen].reason);
         }
         Ok(())
     }
@@ -345,6 +349,7 @@ impl Plan {
     ) -> Result<Measured, Stopped> {
         let before = worker.candidates.len();
         worker.buffers.work = Work::default();
+        worker.buffers.ending = None;
         let (start, pages) = (explaining.clock.now(), pages_read_by_thread());
         let found = from_mut(&mut worker.candidates);
         self.search_portion(self.target(portion), query, found, &mut worker.buffers)?;
@@ -352,6 +357,7 @@ impl Plan {
             segment: portion.segment,
             time: start..explaining.clock.now(),
             work: worker.buffers.work,
+            ending: worker.buffers.ending,
             pages: pages_read_by_thread() - pages,
             found: (worker.candidates.len() - before) as u64,
             thread: std::thread::current().name().unwrap_or_default().to_owned(),

@@ -1,15 +1,15 @@
-//! Telling the shards about a search, so that they learn recalls and build partial indexes.
+//! Telling the shards about a search, so that they keep queries for trials and build partial indexes.
 
 use super::Request;
 use crate::resources::sights::only_key;
 use std::sync::Arc;
 use vicinal_planner::SearchPlan;
-use vicinal_segment::{Passing, Recalls, SegmentPlan, SegmentView, Worth};
+use vicinal_segment::{Auditor, SegmentPlan, SegmentView, Worth};
 use vicinal_shard::Shard;
 use vicinal_types::Effort;
 
 impl Request {
-    /// Counts the search and occasionally keeps a query, to rerun it when there is time. Only
+    /// Counts the search and occasionally keeps a query, for trials of indexes. Only
     /// unfiltered searches with a recall target are sampled.
     pub(super) fn keep_sample(&self) {
         let queries = self.query_count() as u64;
@@ -56,7 +56,7 @@ impl Request {
 
     /// Occasionally keeps a query that uses a frequent filter.
     pub(super) fn keep_filtered_sample(&self, parts: &[SegmentPlan]) {
-        let large = parts.iter().filter(|part| part.passing.count >= Recalls::ROWS_MIN.into());
+        let large = parts.iter().filter(|part| part.passing.count >= Auditor::ROWS_MIN.into());
         let found = large.filter_map(|part| part.passing.found.as_ref());
         if let Some(filter) = &self.filter
             && self.teaches_recall()
@@ -71,26 +71,18 @@ impl Request {
         }
     }
 
-    /// Offers the queries to the indexes that learn from searches like this one.
-    pub(super) fn offer_to_alike(&self, parts: &[SegmentPlan]) {
-        for Passing { alike, rows, count, .. } in parts.iter().map(|part| &part.passing) {
-            if let Some(alike) = alike.as_ref().filter(|_| self.teaches_recall()) {
-                let queries = self.queries.chunks_exact(self.vector.row_bytes());
-                queries.for_each(|query| alike.offer(query, rows.as_ref(), *count));
-            }
-        }
-    }
-
     /// Requests a partial index for the filter if searches have already taken as long as building
     /// it would, and it would make them much faster.
     pub(super) fn weigh_partial_indexes(&self, parts: &[SegmentPlan]) {
-        let Some(filter) = &self.filter else { return };
+        if self.filter.is_none() {
+            return;
+        }
         for (segment, part) in self.view.segments.iter().zip(parts) {
             let (SegmentView::Sealed(sealed), Some(found)) = (segment, &part.passing.found) else {
                 continue;
             };
             let is_wanted = part.passing.partial.is_none()
-                && part.passing.count >= Recalls::ROWS_MIN.into()
+                && part.passing.count >= Auditor::ROWS_MIN.into()
                 && matches!(part.plan, SearchPlan::Index { .. });
             let nanos = part.nanos.saturating_mul(self.query_count() as u64);
             if is_wanted
@@ -99,7 +91,7 @@ impl Request {
                 && let Some(shard) =
                     self.live.shards.open().find(|of| of.group == sealed.file.shard)
             {
-                shard.indexes().request_partial_index(sealed, self.column, filter, found);
+                shard.indexes().request_partial_index(sealed, self.column, found);
             }
         }
     }

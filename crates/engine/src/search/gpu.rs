@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_exec::Permit;
 use vicinal_index::{Candidates, Index, Neighbor, settle};
-use vicinal_planner::SearchPlan;
+use vicinal_planner::{Recall, SearchPlan};
 use vicinal_segment::{Candidate, Portion, SealedView, SegmentPlan, SegmentView, VectorPart};
 use vicinal_shard::{Bid, Devices, Job, Probes};
 
@@ -58,8 +58,9 @@ impl Plan {
                 continue;
             }
             let allowed = part.passing.rows.as_ref();
-            let probes =
-                self.probes(sealed, part).filter(|of| devices.takes(self.vector, of.lists));
+            let probes = self
+                .probes(sealed, part)
+                .filter(|of| devices.takes(self.vector, of.lists.max(self.device_k(part, true))));
             let nanos_of_all = part.nanos as f64 * queries;
             let bid = devices.bid(&sealed.file, self.column, allowed, probes, count, nanos_of_all);
             // One query's search of a segment is not split among threads.
@@ -95,6 +96,31 @@ impl Plan {
         let index = sealed.shared_index(self.column).filter(|_| self.filter.is_none())?;
         let is_listed = !index.is_interim && matches!(&*index.index(), Index::Ivf(_));
         is_listed.then(|| Probes { index: Arc::clone(index), lists })
+    }
+
+    /// The rows that a device looks for. In lists, it looks for as many as their audits do.
+    fn device_k(&self, part: &SegmentPlan, is_listed: bool) -> usize {
+        part.k_of(
+            part.climb.filter(|_| is_listed).map_or(self.k, |climb| climb.ladder.group.wanted()),
+        )
+    }
+
+    /// Whether the rows that a device has found for a query have the recall that was asked for.
+    fn takes_from_device(
+        &self,
+        sealed: &SealedView,
+        part: &SegmentPlan,
+        query: &[u8],
+        found: &[Neighbor],
+        is_listed: bool,
+    ) -> bool {
+        if !is_listed {
+            self.note_scan(part, Recall::EXACT);
+            return true;
+        }
+        let scratches = &self.resources.scratches;
+        scratches
+            .with(|worker| self.ends_with(sealed, part, query, found, &mut worker.buffers.scratch))
     }
 
     /// Gives the devices their segments, and searches the others on `threads`.
@@ -144,7 +170,7 @@ impl SharedRun {
             allowed: part.passing.rows.clone(),
             probes: bid.probes,
             queries: plan.queries.clone(),
-            k: part.k_of(plan.k),
+            k: plan.device_k(part, is_listed),
             pace: bid.pace,
             cancel: plan.cancel.clone(),
             answer: Box::new(answer),
@@ -161,9 +187,15 @@ impl SharedRun {
             let (rows, order) = (plan.rows_of(segment, part), |a, b| segment.id_order(a, b));
             let (mut unproven, mut distances) = (Vec::new(), 0);
             for (query, vector) in plan.queries.chunks_exact(plan.vector.row_bytes()).enumerate() {
-                if let (Some(found), Some((_, rows))) = (result.found.get(query), rows)
-                    && let Some(nearest) =
-                        settle(&rows.vectors, vector, part.k_of(plan.k), found, &order)
+                if let (Some(found), Some((sealed, rows))) = (result.found.get(query), rows)
+                    && let Some(nearest) = settle(
+                        &rows.vectors,
+                        vector,
+                        plan.device_k(part, result.is_listed),
+                        found,
+                        &order,
+                    )
+                    && plan.takes_from_device(sealed, part, vector, &nearest, result.is_listed)
                 {
                     let candidate = |Neighbor { key, row }| Candidate { key, segment: at, row };
                     self.deliver(

@@ -28,7 +28,7 @@ use vicinal_planner::SearchPlan;
 use vicinal_segment::{
     CompiledFilter, GroupTexts, Passing, Question, SegmentPlan, Source, columns,
 };
-use vicinal_types::{Column, Error, Result, ScalarType, Schema, VectorInput, limits};
+use vicinal_types::{Cancel, Column, Error, Result, ScalarType, Schema, VectorInput, limits};
 
 /// Minimum number of rows requested in the first round.
 const FIRST_MIN: usize = 32;
@@ -42,6 +42,9 @@ const NARROWING_ROUND: usize = 2;
 
 /// Rounds until all rows that can still count are compared.
 const ROUNDS_MAX: usize = 6;
+
+/// Reading a longer value takes far more time than a look at the clock.
+const SHORT_VALUE_BYTES: usize = 512;
 
 /// The name of the parameter that lists the groups in the narrowing filter.
 const PARAMETER: &str = "groups";
@@ -112,12 +115,28 @@ impl Grouping {
         (2 * self.wanted * self.size).clamp(FIRST_MIN, limits::K_MAX)
     }
 
+    /// Looks at the deadline if the key of a row takes long to read.
+    ///
+    /// # Errors
+    /// `Deadline` or `Cancelled`.
+    pub(crate) fn check_time(&self, source: Source<'_>, cancel: &Cancel) -> Result<()> {
+        if matches!(self.scalar, ScalarType::String | ScalarType::Json) {
+            let (array, row) = self.place(source);
+            if array.as_string::<i32>().value(row).len() > SHORT_VALUE_BYTES {
+                cancel.check()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The array with a row's value, and the position in it.
+    fn place<'a>(&'a self, (rows, row): Source<'a>) -> (&'a ArrayRef, usize) {
+        rows.scalars(self.column.id).map_or((&self.default, 0), |array| (array, row as usize))
+    }
+
     /// The group of a row.
-    pub(crate) fn key<'a>(&'a self, (rows, row): Source<'a>) -> GroupKey<'a> {
-        let (array, row) = match rows.scalars(self.column.id) {
-            Some(array) => (array, row as usize),
-            None => (&self.default, 0),
-        };
+    pub(crate) fn key<'a>(&'a self, source: Source<'a>) -> GroupKey<'a> {
+        let (array, row) = self.place(source);
         if array.is_null(row) {
             return GroupKey::Null;
         }
@@ -241,7 +260,7 @@ impl Plan {
                 self.shortfall.went_farther(search.recall_so_far());
             }
             let came = found.len();
-            gathered.add(&found);
+            gathered.add(&found, &self.cancel)?;
             let is_all = came as u64 >= search.passing_rows();
             let is_all_within = self.keys != KeyRange::ALL && came < search.k;
             if is_all || is_all_within || gathered.is_done() {
@@ -259,7 +278,7 @@ impl Plan {
             let rest = next.as_ref().unwrap_or(self);
             let (found, computed) = rest.scan_for_groups(query, gathered, threads)?;
             distances += computed;
-            gathered.add(&found);
+            gathered.add(&found, &self.cancel)?;
             gathered.close();
         }
         if !gathered.is_done() {
@@ -269,7 +288,7 @@ impl Plan {
             };
             let (found, computed) = rest.scan_for_rows(query, gathered, threads)?;
             distances += computed;
-            gathered.add(&found);
+            gathered.add(&found, &self.cancel)?;
         }
         Ok(distances)
     }

@@ -16,7 +16,6 @@ impl Request {
     pub(super) fn plan(self, threads: Threads) -> Result<Plan> {
         let parts = threads.map(self.view.segments.len(), |at| self.plan_segment(at))?;
         self.keep_filtered_sample(&parts);
-        self.offer_to_alike(&parts);
         self.weigh_partial_indexes(&parts);
         let per_query: u64 = parts.iter().map(|part| part.nanos).sum();
         let searching = per_query.saturating_mul(self.query_count() as u64);

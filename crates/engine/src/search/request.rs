@@ -30,7 +30,8 @@ impl Request {
         Self::checked(resources, live, search, cancel, None)
     }
 
-    /// Like [`new`](Self::new). A stage of a tree is `given` its view and its compiled filter.
+    /// Like [`new`](Self::new). A stage of a tree is `given` its view and its compiled filter, and
+    /// always hands up whole names.
     pub(crate) fn checked(
         resources: Arc<Resources>,
         live: Arc<LiveCollection>,
@@ -46,9 +47,9 @@ impl Request {
             Grouping::new(schema, &search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))?;
         let count = checked_query_count(&column.name, vector, &search)?;
         let queries = vectors::encode(&column.name, vector, count, &search.queries)?.bytes;
-        // A stage of a tree always hands up whole names.
         let is_stage = given.is_some();
-        let (view, filter, tenants) = given.map_or_else(|| seen(&resources, &live, &search), Ok)?;
+        let (view, filter, tenants) =
+            given.map_or_else(|| seen(&resources, &live, &search, &cancel), Ok)?;
         let paging =
             Paging::new(&live, &resources, (column.search_id(), vector), &search, &queries)?;
         let kind = grouping.map(Kind::Groups).or(paging.map(Kind::Page)).unwrap_or(Kind::Nearest);
@@ -103,13 +104,18 @@ fn ask_for_page(question: &mut Question, live: &LiveCollection, view: &View, pag
 /// The segments that a search sees, the filter for their rows, and the tenants that they are narrowed to.
 type Seen = (Arc<View>, Option<Arc<CompiledFilter>>, Option<Vec<TenantKey>>);
 
-fn seen(resources: &Resources, live: &LiveCollection, search: &Search) -> Result<Seen> {
+fn seen(
+    resources: &Resources,
+    live: &LiveCollection,
+    search: &Search,
+    cancel: &Cancel,
+) -> Result<Seen> {
     // Most searches see all rows, and then need not move the room for a filter around.
     if search.filter.is_none() && live.info.spec.ttl.is_none() {
         return Ok((live.shards.view(search.partial_ok)?, None, None));
     }
     let Sight { view, filter, keys } =
-        resources.sight(live, search.filter.as_ref(), search.partial_ok)?;
+        resources.sight(live, search.filter.as_ref(), search.partial_ok, cancel)?;
     Ok((view, filter.map(Arc::new), keys))
 }
 

@@ -124,7 +124,7 @@ impl Plan {
     pub(super) fn begin_query(&self, portions: &[Portion], buffers: &mut Buffers) {
         let mut with_rows = portions.iter().filter(|of| self.parts[of.segment].passing.count > 0);
         if with_rows.nth(1).is_some() && self.keys == KeyRange::ALL {
-            buffers.compete();
+            buffers.compete(self.parts.iter().map(|part| part.passing.count).sum());
         }
     }
 

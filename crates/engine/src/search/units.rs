@@ -119,7 +119,12 @@ impl Plan {
                 .is_some_and(|built| Index::takes_many(&built.index().params())),
         };
         let is_any_shared = || self.view.segments.iter().zip(&self.parts).any(is_shared);
-        if count > 1 && is_any_shared() {
+        // Segments compete only for one query at a time, and that shortens climbs most.
+        let nanos = |climbs: bool| -> u64 {
+            let parts = self.parts.iter().filter(|part| part.climb.is_some() == climbs);
+            parts.map(|part| part.nanos).sum()
+        };
+        if count > 1 && is_any_shared() && nanos(true) <= 4 * nanos(false) {
             count.div_ceil(threads).min(self.resources.together_max)
         } else {
             1

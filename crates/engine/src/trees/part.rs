@@ -109,7 +109,8 @@ impl PartSearch {
         resources.quotas.admit_cpu(&live.info)?;
         let memory = resources.search_memory(&search.common, cancel.clone());
         let forest = Arc::new(Forest::new(handle, &live.info, search, memory)?);
-        let tenants::Seen { view, filters, tenants } = tenants::seen(handle, &live, &forest)?;
+        let tenants::Seen { view, filters, tenants } =
+            tenants::seen(handle, &live, &forest, &cancel)?;
         let shared = vec![Default::default(); view.segments.len()];
         let (rule, journal) = (handle.terms.rule.clone(), handle.terms.journal.clone());
         let allowed = handle.fixed_keys(None);
@@ -465,7 +466,9 @@ impl Job<'_> {
         let grouping = self.part.forest.grouping.as_ref().ok_or_else(format::unfit)?;
         for row in rows {
             let (segment, at) = row.place.ok_or_else(format::unfit)?;
-            let key = grouping.key(source(self.view, segment, at));
+            let source = source(self.view, segment, at);
+            grouping.check_time(source, &self.part.cancel)?;
+            let key = grouping.key(source);
             grouping.texts.hold(key.text_bytes())?;
             row.key = key.value();
         }

@@ -1,13 +1,15 @@
-//! Verifies all shards of a node at intervals, one at a time.
+//! Verifies all shards of a node at intervals, one at a time. Files that a reader has found damaged
+//! are verified at once.
 //!
 //! A file says how far the node is, so that restarts neither put a pass off nor begin it again.
 
 use super::Upkeep;
 use crate::options::EngineOptions;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, TryRecvError};
 use std::time::Duration;
-use vicinal_shard::Verified;
+use vicinal_shard::{Shard, Suspect, Verified};
 use vicinal_storage::{read_file, replace_file};
 use vicinal_types::{Cancel, Result};
 
@@ -23,6 +25,8 @@ pub(super) struct Verifying {
     /// None until the file is read.
     pass: Option<Pass>,
     running: Option<Receiver<Result<Verified>>>,
+    /// Its sender lives while a suspect file is checked.
+    repairing: Option<Receiver<()>>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -34,7 +38,7 @@ struct Pass {
 
 impl Verifying {
     pub(super) fn new(options: &EngineOptions) -> Self {
-        Self { started_us: options.clock.unix_micros(), pass: None, running: None }
+        Self { started_us: options.clock.unix_micros(), pass: None, running: None, repairing: None }
     }
 
     /// Queues the next shard, if one is due and none runs.
@@ -43,6 +47,7 @@ impl Verifying {
             // It may hold what a damaged file has answered.
             upkeep.resources.filter_cache.clear();
         }
+        self.repair(upkeep);
         let (every, now_us) = (options.verify_every, options.clock.unix_micros());
         // A time in the far future, from a clock that was wrong, must not put the next pass off.
         let since = |then_us| Duration::from_micros(now_us.abs_diff(then_us));
@@ -72,6 +77,40 @@ impl Verifying {
             (pass.next_shard, self.running) = (Some(next), Some(running));
         }
     }
+
+    /// Queues the check of the next suspect file, unless one runs.
+    fn repair(&mut self, upkeep: &Upkeep) {
+        if self.repairing.as_ref().map(Receiver::try_recv) == Some(Err(TryRecvError::Empty)) {
+            return;
+        }
+        let checks = upkeep.background.checks();
+        let Some(suspect) = checks.take_suspect() else { return };
+        let shards = possible_users(upkeep, &suspect);
+        let file = suspect.file.clone();
+        let (running, repairing) = mpsc::channel();
+        self.repairing = Some(repairing);
+        let job = move || {
+            for shard in shards {
+                if let Err(error) = shard.verify_suspect(&file) {
+                    tracing::info!(shard = %shard.group, "{file} was not verified: {error}");
+                }
+            }
+            drop(running);
+        };
+        if upkeep.background.store_workers().submit(job).is_err() {
+            checks.suspect(suspect);
+        }
+    }
+}
+
+/// The shards on this node that may have a link to a file: those of its collection's family.
+fn possible_users(upkeep: &Upkeep, suspect: &Suspect) -> Vec<Arc<Shard>> {
+    let names = upkeep.catalogue.names();
+    let Some(reader) = names.numbered(suspect.collection) else { return Vec::new() };
+    let family = reader.entry.family(reader.info.id);
+    let relatives = names.all().filter(|live| live.entry.family(live.info.id) == family);
+    let shards = relatives.flat_map(|live| live.shards.open());
+    shards.filter(|shard| Some(shard.group) != suspect.checked).cloned().collect()
 }
 
 impl Pass {

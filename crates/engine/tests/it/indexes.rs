@@ -5,6 +5,7 @@ mod choices;
 mod growing;
 mod json_paths;
 mod learning;
+mod ledgers;
 mod partial_index;
 mod promises;
 mod scalar_indexes;

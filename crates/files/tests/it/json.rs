@@ -97,6 +97,17 @@ fn issue_90_json_columns_of_our_export_stay_whole() {
 }
 
 #[test]
+fn a_note_says_how_an_unmarked_json_column_stays_whole_90() {
+    let check = |row: &str, expected: usize| {
+        let notes = text(format!("{row}\n{}\n", row.replace('7', "8"))).notes;
+        assert_eq!(notes.matches("--type fields=json").count(), expected, "{row}: {notes}");
+    };
+    check(r#"{"id":7,"fields":{"a":1},"vector":[1,2]}"#, 1);
+    check(r#"{"id":7,"fields" :{"a":1},"vector":[1,2]}"#, 0);
+    check(r#"{"id": 7, "fields": {"a": 1}, "vector": [1, 2]}"#, 0);
+}
+
+#[test]
 fn rows_of_other_programs_are_taken_out_of_fields() {
     for row in [
         r#"{"id":"id:shop:item::1","fields":{"title":"lamp","embedding":[1,2]}}"#,

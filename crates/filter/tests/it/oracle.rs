@@ -146,7 +146,7 @@ impl Oracle<'_> {
         let (operator, operands) = match node.kind() {
             NodeKind::Column(name) => return (self.cell)(name),
             NodeKind::Value(value) => return cell(value),
-            NodeKind::Parameter(name) => return cell(&self.parameters[name]),
+            NodeKind::Parameter(name) => return cell(self.parameters.get(name).expect("given")),
             NodeKind::Call(operator, operands) => (operator, operands),
         };
         let at = |place: usize| self.value(&operands[place]);
@@ -256,7 +256,7 @@ impl Oracle<'_> {
             NodeKind::Call(Operator::List, items) => {
                 items.iter().map(|item| self.value(item)).collect()
             }
-            NodeKind::Parameter(name) => match &self.parameters[name] {
+            NodeKind::Parameter(name) => match self.parameters.get(name).expect("given") {
                 Value::List(values) => values.iter().map(cell).collect(),
                 value => panic!("{value} is no list"),
             },

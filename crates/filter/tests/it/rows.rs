@@ -240,3 +240,18 @@ fn what_is_missing_is_named() {
     assert_eq!(filter("id = 1").constant(), None);
     assert_eq!(filter("id = 1 or int8 = 2").columns(), [ColumnRef::Id, ColumnRef::Column(id)]);
 }
+
+#[test]
+fn filters_that_are_made_of_one_share_its_parameters_90() {
+    let filter = vicinal_filter::RowFilter {
+        expression: Expression::parse("string = {p}").expect("a filter"),
+        parameters: Parameters::from([("p".to_owned(), Value::Text("long".into()))]),
+    };
+    let joined = filter.and(&filter.clone()).expect("a small one").parameters.chosen(|_| true);
+    for name in ["r_p", "f_p"] {
+        assert!(std::ptr::eq(
+            joined.get(name).expect(name),
+            filter.parameters.get("p").expect("given")
+        ));
+    }
+}

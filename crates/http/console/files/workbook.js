@@ -83,7 +83,7 @@ const overfull = (limit) => new Error(`A sheet holds ${limit}, and this one woul
 /** @param {Table} table */
 async function* sheetXml(table) {
   const { names, pages } = table;
-  let piece = PROLOGUE + SHEET_START + rowXml(Object.fromEntries(names.map((name) => [name, name])), 1, { names, types: {} });
+  let piece = PROLOGUE + SHEET_START + rowXml(Object.fromEntries(names.map((name) => [name, name])), 1, { names, types: Object.create(null) });
   let rowCount = 0;
   let bytes = 0;
   for await (const rows of pages) {

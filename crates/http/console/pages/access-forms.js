@@ -156,7 +156,8 @@ export function grant(context) {
   const run = async ({ text }) => {
     const [role, scope, rows] = [text("role"), text("scope"), text("rows").trim() || undefined];
     const right = /** @type {Wire.Right} */ (text("right"));
-    const send = async () => finish(context, "The right is granted.", (await call("Access.GrantRight", { role, grant: { right, scope, rows } })).warnings);
+    const request = { role, grant: { right, scope, rows }, history: Boolean(text("history")) };
+    const send = async () => finish(context, "The right is granted.", (await call("Access.GrantRight", request)).warnings);
     const old = context.roles.find(({ name }) => name === role)?.grants.find((grant) => grant.right === right && grant.scope === scope);
     if (!old?.rows || old.rows === rows) return send();
     const body = html`<p>The role has this right only where <code>${old.rows}</code>. It will have it ${rows ? html`where <code>${rows}</code>` : "on all rows"}.</p>`;
@@ -165,7 +166,8 @@ export function grant(context) {
   const body = html`<${Field} label="Role" name="role" required hint="A new name makes a new role." />
     <${Choice} label="Right" name="right" options=${RIGHTS.map((right) => [`RIGHT_${right.toUpperCase()}`, right])} />
     <${Field} label="Scope" name="scope" required placeholder="default/words" hint="*, DATABASE/* or DATABASE/COLLECTION" />
-    <${Field} label="Row rule" name="rows" class="mono" placeholder="tenant = {claim_tenant}" hint="For read and write. Without one, all rows." />`;
+    <${Field} label="Row rule" name="rows" class="mono" placeholder="tenant = {claim_tenant}" hint="For read and write. Without one, all rows." />
+    <${Check} label="With history: also replaced and deleted rows" name="history" />`;
   ask({ title: "Grant a right", body, verb: "Grant", run });
 }
 

@@ -71,6 +71,7 @@ function summary({ analysis, predicted, far, ...plan }) {
     ])}
     ${warnings(plan.missing_rows)}
     ${plan.stages.length === 0 && !predicted && html`<p class="muted">Your row rule hides costs and work.</p>`}
+    ${plan.placement === "PLACEMENT_UNSPECIFIED" && html`<p class="muted">The predicted time and the work on words and filters need a grant with history.</p>`}
     ${phased > 0 && html`<h3>By phase</h3>${stackedBar([...times, ["between", (analysis?.total_us ?? 0) - phased]], (us) => percent(us / Math.max(phased, analysis?.total_us ?? 0)))}`}`;
 }
 

@@ -1,6 +1,6 @@
 // Changing and adding rows. Only the columns that the user has touched are sent.
 
-import { send } from "../lib/api.js";
+import { hasCode, send } from "../lib/api.js";
 import { allColumns, isVector, keyOf, requiredNames, shardKey } from "../lib/catalogue.js";
 import { counted } from "../lib/format.js";
 import { compact, JsonText, stringify } from "../lib/json.js";
@@ -20,7 +20,8 @@ async function reread({ place, described }, row) {
   const columns = Object.keys(row).filter((name) => name !== "id");
   const wanted = { ids: [row.id], key: keyOf(described, row), columns, consistency: "strong" };
   const { rows, versions } = await send(place, "get", { ...wanted, with_versions: true }).catch((error) => {
-    if (error.message.includes("feature level")) return send(place, "get", wanted);
+    // A held feature level refuses versions. Any other fault of the request comes again without them.
+    if (hasCode(error, "invalid_argument")) return send(place, "get", wanted);
     throw error;
   });
   if (!rows[0]) throw new Error("The row is gone.");

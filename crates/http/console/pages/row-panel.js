@@ -1,6 +1,6 @@
 // One row in full, with its similar rows and, on request, its vectors.
 
-import { send } from "../lib/api.js";
+import { hasCode, send } from "../lib/api.js";
 import { hasVectors, isVector, neededVector } from "../lib/catalogue.js";
 import { useLoad } from "../lib/load.js";
 import { change, link, linkWith } from "../lib/route.js";
@@ -62,9 +62,18 @@ export function RowPanel(props) {
 function Similar({ place, described, query, id }) {
   const columns = tellingColumns(described).slice(0, 2);
   const body = { id, key: query.key, k: SIMILAR_ROWS + 1, columns, vector_column: neededVector(described) };
-  const found = useLoad((signal) => send(place, "search", body, { signal }), [body]);
-  if (found.error?.message.includes("has no vector")) return html`<p class="muted">This row has no vector to search by.</p>`;
+  /** @param {AbortSignal} signal */
+  const lacksVector = async (signal) => {
+    const column = body.vector_column || described.spec.default_vector || described.spec.vectors[0].name;
+    const { rows } = await send(place, "get", { ids: [id], key: query.key, columns: [column] }, { signal });
+    return rows[0]?.[column] === null;
+  };
+  const found = useLoad((signal) => send(place, "search", body, { signal }).catch(async (error) => {
+    if (hasCode(error, "invalid_argument") && (await lacksVector(signal))) return { hits: null };
+    throw error;
+  }), [body]);
   return shown(found, ({ hits }) => {
+    if (!hits) return html`<p class="muted">This row has no vector to search by.</p>`;
     const others = hits.filter((hit) => hit.id !== id).slice(0, SIMILAR_ROWS);
     if (others.length === 0) return html`<p class="muted">There is no other row.</p>`;
     return html`<ol class="similar">${others.map((hit) => html`<li><a href=${linkWith({ row: hit.id })}>

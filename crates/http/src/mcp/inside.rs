@@ -10,7 +10,7 @@ use http_body_util::{BodyExt as _, Full};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use tonic::Status;
-use vicinal_gate::Rpc;
+use vicinal_gate::{Rpc, Sequel};
 use vicinal_transport::Remote;
 use vicinal_transport::status::status;
 use vicinal_types::Error;
@@ -33,13 +33,14 @@ pub(super) struct Inside {
     passage: Arc<Passage>,
     headers: HeaderMap,
     remote: Arc<Remote>,
+    sequel: Sequel,
 }
 
 impl Inside {
     pub(super) fn new(passage: Arc<Passage>, given: &HeaderMap, remote: Arc<Remote>) -> Self {
         let passed = given.iter().filter(|(name, _)| PASSED.contains(&name.as_str()));
         let headers = passed.map(|(name, value)| (name.clone(), value.clone())).collect();
-        Self { passage, headers, remote }
+        Self { passage, headers, remote, sequel: Sequel::default() }
     }
 
     /// Asks a short path.
@@ -58,6 +59,7 @@ impl Inside {
         let errand = errand?;
         let mut request = Request::new(Body::new(Full::new(Bytes::from(body))));
         request.headers_mut().clone_from(&self.headers);
+        request.extensions_mut().insert(self.sequel.clone());
         let response = self.passage.pass(errand, request, Arc::clone(&self.remote)).await;
         if !response.status().is_success() {
             return Err(ToolError::read(response.into_body()).await);

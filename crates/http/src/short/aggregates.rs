@@ -3,7 +3,7 @@
 use super::Asked;
 use super::options::{Extent, Filtered, Keyed, Reading};
 use crate::json::{AnyCase, at, shown};
-use crate::reply::{Reply, aside};
+use crate::reply::Reply;
 use crate::rows::{AnyRow, Typed, Types, single_type};
 use prost::Message as _;
 use schemars::JsonSchema;
@@ -100,7 +100,10 @@ pub(super) async fn aggregate(
         types: titles.iter().filter_map(typed).collect(),
         extent: Extent::new(answer.missing_rows.clone(), &answer.read_at),
     };
-    Ok(aside(answer.encoded_len(), || Reply::of(&aggregated)))
+    // Each group repeats the titles, which the caller may have padded to any length.
+    let title_bytes: usize = titles.iter().map(|(title, _)| title.len()).sum();
+    let text = asked.json(&aggregated, answer.encoded_len() + answer.groups.len() * title_bytes)?;
+    Ok(Reply::Json { text: text.into(), has_vectors: false })
 }
 
 fn figure(text: &str) -> Result<v1::Figure> {

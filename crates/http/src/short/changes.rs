@@ -3,7 +3,7 @@
 use super::Asked;
 use super::options::{Encoded, Filtered, Keyed, Position, cursor_of, next_of, positions};
 use crate::json::{Raw, at};
-use crate::reply::{Reply, aside, to_json};
+use crate::reply::Reply;
 use crate::rows::{AnyRow, Row, Table, Tenant, Types, timestamp, types_of};
 use prost::Message as _;
 use schemars::JsonSchema;
@@ -94,6 +94,6 @@ pub(super) async fn changes(
         cursor: next_of(&page.cursor).unwrap_or_default(),
         is_caught_up: page.is_caught_up,
     };
-    let text = aside(page.encoded_len(), || to_json(&changed)).into();
+    let text = asked.json(&changed, page.encoded_len())?.into();
     Ok(Reply::Json { text, has_vectors: tables.iter().any(Table::has_vectors) })
 }

@@ -1,5 +1,6 @@
 //! What a sync is asked to do, and what it remembers.
 
+use super::patience::Patience;
 use crate::column_flags::ColumnArgs;
 use crate::import::address;
 use serde::{Deserialize, Serialize};
@@ -88,7 +89,7 @@ pub struct Job {
     pub(super) address: Address,
     pub(super) args: TableArgs,
     pub(super) connection: Connection,
-    pub(super) last_error: String,
+    pub(super) patience: Patience,
     said: HashSet<String>,
 }
 
@@ -110,7 +111,7 @@ impl Job {
                 address: address(url, credentials)?,
                 args: args.clone(),
                 connection: connection.clone(),
-                last_error: String::new(),
+                patience: Patience::FULL,
                 said: HashSet::new(),
             })),
             Some(other) => Err(Failure::new(format!(

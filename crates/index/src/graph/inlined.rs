@@ -21,6 +21,7 @@ mod encode;
 mod format;
 mod former;
 mod growing;
+mod guided;
 mod hubs;
 mod islands;
 mod landmarks;
@@ -57,9 +58,9 @@ use crate::on_disk::OnDisk;
 use crate::pools::{Memory, Pools};
 use crate::rivals::Rivals;
 use crate::scan::exact;
-use crate::search::Target;
+use crate::search::{Judge, Target};
 use crate::words::Words;
-use crate::{Found, IndexError, Neighbor, Progress, Search, Section, Vectors, Work};
+use crate::{Attempt, Found, IndexError, Neighbor, Progress, Search, Section, Vectors, Work};
 use body::{Body, Inlined};
 use bytes::Bytes;
 use code_scan::{ScanCodes, Way};
@@ -74,7 +75,7 @@ use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk};
 pub(crate) use build::Hints;
 pub(crate) use candidates::NEAR_ROWS;
 pub use former::Former;
-pub use growing::GrowingRecords;
+pub use growing::{GrowingRecords, GrowingRows};
 pub(crate) use regions::has_far_clusters;
 pub(crate) use twins::TWINS_MAX;
 pub(crate) use walk::GraphScratch;
@@ -302,16 +303,16 @@ impl Graph {
         scratch: &mut Memory<'_, GraphScratch>,
         cancel: &Cancel,
     ) -> Result<Found, Stopped> {
-        let mut work = Work::default();
-        let found = match way {
-            Way::Compare => None,
+        let Attempt { neighbors, work } = match way {
+            Way::Compare => Attempt::default(),
             Way::Codes => {
                 let scratch = &mut scratch.part(|own| &mut own.coded);
-                Some(self.look(vectors, query, search, scratch, &mut work, cancel)?)
+                let search = Search { effort: self.compared_after_scan(search), ..*search };
+                self.look(vectors, query, &search, scratch, cancel)?.into()
             }
-            Way::Walk => self.walked(vectors, target, search, scratch, &mut work, cancel)?,
+            Way::Walk => self.walked(vectors, target, search, None, scratch, cancel)?,
         };
-        match found {
+        match neighbors {
             Some(neighbors) => Ok(Found { neighbors, work }),
             None => exact(vectors, query, search, scratch.pools, work, cancel),
         }
@@ -323,10 +324,11 @@ impl Graph {
         vectors: &Vectors,
         Target { query, without }: Target<'_>,
         search: &Search<'_>,
+        judge: Option<Judge<'_>>,
         Memory { own: scratch, pools, rivals }: &mut Memory<'_, GraphScratch>,
-        work: &mut Work,
         cancel: &Cancel,
-    ) -> Result<Option<Vec<Neighbor>>, Stopped> {
+    ) -> Result<Attempt, Stopped> {
+        let work = &mut Work::default();
         let passing = search.passing(self.rows);
         let (allowed, known) = (search.allowed, search.known);
         let vertices = Passing { graph: self, allowed, known, count: passing };
@@ -342,7 +344,8 @@ impl Graph {
             expanded_max,
             ..Reach::new(search.effort, search.k, cancel)
         };
-        let reach = reach.among(passing, self.rows as usize);
+        let reach = judge
+            .map_or_else(|| reach.among(passing, self.rows as usize), |judge| reach.judged(judge));
         // Under a handicap, a walk crosses many far vertices before it finds near ones. Rivals would
         // end it on the way.
         let others = (search.competes && !self.has_handicap()).then_some(&mut **rivals);
@@ -354,17 +357,19 @@ impl Graph {
             search.cut(ended, work)?;
         }
         if scratch.has_given_up && !work.is_cut {
-            return Ok(None);
+            return Ok(Attempt { neighbors: None, work: *work });
         }
         // Rows that other segments have beaten are left on the disk.
-        let spares = search.competes && search.k < passing && vectors.on_disk().is_any();
+        let spares = (search.competes || judge.is_some())
+            && search.k < passing
+            && vectors.on_disk().is_any();
         let elsewhere = if spares { rivals.answer() } else { &[] };
         let neighbors = self.nearest(vectors, (query, elsewhere), search, scratch, pools, work);
         if neighbors.len() == search.k || scratch.is_beaten || work.is_cut {
-            return Ok(Some(neighbors));
+            return Ok(Attempt { neighbors: Some(neighbors), work: *work });
         }
         pools.put_results(neighbors);
-        Ok(None)
+        Ok(Attempt { neighbors: None, work: *work })
     }
 
     /// The vertices of ascending rows that have one.
@@ -412,6 +417,7 @@ impl Graph {
         let vertices = self.order.get().len();
         // Requests name efforts, so an effort must find about as much in every form.
         let more = match &self.body {
+            _ if reach.judge.is_some() => 0,
             Body::Inlined(of) if of.layout.has_pulls => 0,
             Body::Inlined(_) => reach.effort / 3,
             Body::Shared(_) => reach.effort / 5,

@@ -16,6 +16,20 @@ pub fn ask_for_large_pages(bytes: &[u8]) {
     let _wish = unsafe { madvise(start, bytes.len(), Advice::LinuxHugepage) };
 }
 
+/// Makes the system's allocator return every large block when it is freed, and says whether it will.
+///
+/// glibc does that from 128 KiB on. But unless that bound is set, it rises with the blocks that are
+/// freed, up to 32 MiB. The heaps of the threads then keep the rows of segments that were sealed.
+pub fn unmap_large_blocks() -> bool {
+    #[cfg(target_env = "gnu")]
+    {
+        // SAFETY: the call takes no pointer, and each block records how it must be freed.
+        unsafe { libc::mallopt(libc::M_MMAP_THRESHOLD, 128 << 10) == 1 }
+    }
+    #[cfg(not(target_env = "gnu"))]
+    true
+}
+
 /// Reads mapped bytes into memory, so that accesses right afterwards do not wait for the disk. An
 /// unreadable sector is an error here, whereas a plain access would kill the process with SIGBUS.
 ///

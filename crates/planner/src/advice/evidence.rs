@@ -112,6 +112,10 @@ pub struct NodeSigns {
     pub backup_interval_s: u64,
     /// Why the last attempt at a backup failed.
     pub backup_failure: Option<String>,
+    /// Whether the schedule writes into the data directory.
+    pub has_backups_beside_data: bool,
+    /// The last copies of collections whose names have gone to others.
+    pub held_backups: Vec<String>,
     /// The RPCs of the requests that work on behind their deadlines, and for how long, ascending.
     pub overdue: Vec<(&'static str, std::time::Duration)>,
     /// Why the collector last refused traces.

@@ -30,6 +30,8 @@ pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
         snapshots,
         failed_backup,
         late_backup,
+        backups_beside_data,
+        held_backups,
         traces,
         level,
         elections,
@@ -376,6 +378,26 @@ fn late_backup(evidence: &Evidence) -> Option<Finding> {
     })
 }
 
+fn backups_beside_data(evidence: &Evidence) -> Option<Finding> {
+    let sign = "The backups lie in the data directory, and would be lost with it.";
+    let cause = "`snapshots.store` names no other place.";
+    let advice = "Set it to a bucket, or to a directory on another disk.";
+    let texts = [sign, cause, advice, "vicinal snapshot list"];
+    evidence
+        .node
+        .has_backups_beside_data
+        .then(|| plain("backups_beside_data", Priority::Later, texts))
+}
+
+fn held_backups(evidence: &Evidence) -> Option<Finding> {
+    let held = &evidence.node.held_backups;
+    let sign = format!("The schedule keeps the last copy of {}.", held.join(", and of "));
+    let cause = "A new collection with less than half as many rows has taken the name.";
+    let advice = "Restore the old one. If nobody needs it, delete the backups that have it.";
+    let texts = [&sign, cause, advice, "vicinal snapshot list"];
+    (!held.is_empty()).then(|| plain("backup_held", Priority::Later, texts))
+}
+
 fn traces(evidence: &Evidence) -> Option<Finding> {
     let dropped = evidence.sum(|it| it.traces_dropped);
     let due = dropped + evidence.sum(|it| it.traces);
@@ -400,16 +422,19 @@ fn traces(evidence: &Evidence) -> Option<Finding> {
 }
 
 fn level(evidence: &Evidence) -> Option<Finding> {
+    /// From this level on, a secret of the cluster signs the cookies.
+    const SESSIONS_LEVEL: u32 = 17;
     let (held, program) = evidence.node.levels?;
     let sign = format!("The feature level is held at {held}, and the program has {program}.");
+    let cause = if held < SESSIONS_LEVEL {
+        "Newer features are refused. Whoever has a backup with users or a copy of a disk can make console cookies, and so sign in as anybody."
+    } else {
+        "Newer features are refused."
+    };
     let advice = "Raise it once all nodes run this release and you will not go back.";
     (held < program).then(|| Finding {
         figures: vec![("held_level", held.into()), ("program_level", program.into())],
-        ..plain(
-            "level_held",
-            Priority::Later,
-            [&sign, "Newer features are refused.", advice, "vicinal cluster upgrade"],
-        )
+        ..plain("level_held", Priority::Later, [&sign, cause, advice, "vicinal cluster upgrade"])
     })
 }
 

@@ -120,6 +120,8 @@ const CASES: &[Case] = &[
     ("old_snapshot", 25, 26, |it, n| it.node.unsaved_s = Some(n * 3_600)),
     ("backup_failed", 0, 1, |it, n| it.node.backup_failure = (n > 0).then(|| "it is full".to_owned())),
     ("backup_late", 1_020, 1_021, |it, n| (it.node.unsaved_s, it.node.backup_interval_s) = (Some(n), 60)),
+    ("backups_beside_data", 0, 1, |it, n| it.node.has_backups_beside_data = n > 0),
+    ("backup_held", 0, 1, |it, n| it.node.held_backups.extend((0..n).map(|_| "`docs`".to_owned()))),
     ("traces_dropped", 6, 7, |it, n| last(it, n, |it| it.traces_dropped = 1)),
     ("level_held", 10, 9, |it, n| it.node.levels = Some((u32::try_from(n).unwrap(), 10))),
     ("frequent_elections", 240, 241, |it, n| last(it, n, |it| it.leader_changes = 1)),
@@ -284,5 +286,14 @@ fn the_index_with_most_of_the_time_wins_in_any_order() {
         let mut all = Searches::default();
         order.iter().for_each(|column| all.add(&lacking(column, 10)));
         assert_eq!(all, lacking("a", 20));
+    }
+}
+
+#[test]
+fn a_level_that_is_held_below_17_names_the_risk_of_cookies_90() {
+    for (held, is_named) in [(16, true), (17, false)] {
+        let mut evidence = healthy();
+        evidence.node.levels = Some((held, 18));
+        assert_eq!(examine(&evidence)[0].cause.contains("cookies"), is_named);
     }
 }

@@ -40,17 +40,7 @@ impl SegmentFacts<'_> {
         let k = self.queries.k();
         let (effort, recall) = effort_for(&params, recall, k, self);
         let row = self.machine.row_cost(self.vector);
-        let has_codes = params.has_records();
-        let indexed = Indexed {
-            rows: self.rows,
-            params,
-            has_codes,
-            has_lists: false,
-            calibration: None,
-            curves: &[],
-            filtered: None,
-            alike: None,
-        };
+        let indexed = Indexed::new(params, self.rows);
         let plain = Cost::of_index(effort, &indexed, self.rows, row);
         let passing = Density::strewn(self.rows.div_ceil(FILTERED_ONE_IN), self.rows);
         let (index, is_coded) = (Some(indexed), false);

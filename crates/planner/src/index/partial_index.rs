@@ -20,7 +20,7 @@ pub fn partial_index_after(
     (index, passing): (&Indexed<'_>, u64),
     (vector, row): (VectorType, RowCost),
 ) -> Option<u64> {
-    let alone = Indexed { rows: passing, filtered: None, alike: None, ..*index };
+    let alone = Indexed { rows: passing, deleted: 0, ..*index };
     let all = Density::strewn(passing, passing);
     let segment = Segment { rows: passing, passing: all, index: Some(alone), row, is_coded: false };
     let alone = plan_search(effort, k, &segment).best().cost.latency_nanos;
@@ -45,17 +45,9 @@ mod tests {
             params: IndexParams::Graph(GraphParams::inlined(16, 128, 0)),
             has_codes: true,
             has_lists: false,
-            calibration: Some(Calibration {
-                k: 10,
-                samples: 1_000,
-                points,
-                live: 0,
-                new_rows: 0,
-                visits: &[],
-            }),
-            curves: &[],
-            filtered: None,
-            alike: None,
+            calibration: Some(Calibration { k: 10, samples: 1_000, points, visits: &[] }),
+            deleted: 0,
+            verdicts: None,
         };
         let asked = (Effort::MinRecall(0.95), 10);
         let after = |passing| {

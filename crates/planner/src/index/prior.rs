@@ -4,10 +4,12 @@
 //! powers of the row count are from runs on 10,000 and 50,000 rows of six sets. So are the efforts
 //! of 4-bit, 1-bit and product codes, relative to their nearest kin on the board.
 
-use crate::search::recall::MISSED_BY_QUERIES;
 use crate::{EffortUnit, SegmentFacts};
 use std::ops::RangeInclusive;
 use vicinal_types::{FaissParams, HnswCodes, IndexParams, IvfCodes};
+
+/// A search for a recall leaves room for so many times the misses that it has on average.
+const MARGIN: f32 = 1.5;
 
 /// Rows, dimensions and intrinsic dimensions at which the efforts below hold.
 const ROWS: f64 = 50_000.0;
@@ -119,14 +121,14 @@ pub(crate) fn effort_for(
     let harder = segment.hardness.map_or(1.0, |hardness| hardness.times(params));
     let scale = scale * harder * prior.scale(segment);
     // Curves are measured with rows, and real queries miss more.
-    let missed = (1.0 - f64::from(recall)) / f64::from(MISSED_BY_QUERIES);
+    let missed = (1.0 - f64::from(recall)) / f64::from(MARGIN);
     let effort = scale * (-missed.ln()).powf(prior.missed);
     if effort <= most {
         return (rounded_up(effort.max(least)), recall);
     }
     let missed = (-(most / scale).powf(1.0 / prior.missed)).exp();
     #[expect(clippy::cast_possible_truncation, reason = "a recall is between 0 and 1")]
-    let reached = (1.0 - missed * f64::from(MISSED_BY_QUERIES)).max(0.0) as f32;
+    let reached = (1.0 - missed * f64::from(MARGIN)).max(0.0) as f32;
     // Rounding must not make the recall appear to reach the target.
     (rounded_up(most), reached.min(recall.next_down()))
 }

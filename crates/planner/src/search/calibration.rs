@@ -1,25 +1,24 @@
-//! One measured curve of recall by effort.
+//! One curve of recall by effort, measured with stored rows as queries. It gives forecasts, and never a
+//! bound: real queries may be much harder.
 
-use super::recall::{BELIEF_QUERIES, Grounds, Missed, Sample};
 use super::steps::WALK_EXPONENT;
-use super::unit::EffortUnit;
+use super::unit::{EffortUnit, rounded_up};
 use vicinal_types::RecallCurve;
+
+/// An effort is forecast for queries that miss so many times as much as rows, and for a sample that
+/// was lucky by this part of one answer. Queries like the rows miss 1 to 2.2 times as much.
+const MISSED_TIMES: f32 = 2.5;
+const LUCK: f32 = 0.6;
 
 /// Recall at increasing efforts, measured when the index was built.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Calibration<'a> {
     /// Neighbours asked for by the queries of the sample.
     pub k: usize,
-    /// Queries of the sample.
+    /// Queries of the sample. 0 for a curve that is only assumed.
     pub samples: usize,
     /// Effort and mean recall, by ascending effort.
     pub points: &'a [(u32, f32)],
-    /// The number of queries that the index was not built around. If there are any, the curve
-    /// estimates the recall of real queries. Otherwise it is the recall of stored rows.
-    pub live: usize,
-    /// How many `live` queries were rows searched for just before their insertion. The rest came
-    /// from users.
-    pub new_rows: usize,
     /// The visits per query at each of the first efforts (see [`RecallCurve::visits`]).
     pub visits: &'a [f32],
 }
@@ -31,28 +30,7 @@ impl<'a> Calibration<'a> {
             k: curve.k as usize,
             samples: curve.queries as usize,
             points: &curve.points,
-            live: curve.live as usize,
-            new_rows: 0,
             visits: &curve.visits,
-        }
-    }
-
-    /// The calibration of a growing graph, which was built around none of the queries.
-    pub fn of_growing(curve: &'a RecallCurve) -> Self {
-        let new_rows = curve.queries.saturating_sub(curve.live) as usize;
-        Self { live: curve.queries as usize, new_rows, ..Self::of(curve) }
-    }
-
-    /// The main source of evidence for the recalls.
-    pub(crate) fn grounds(&self) -> Grounds {
-        let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let users = self.live.saturating_sub(self.new_rows);
-        if self.samples == 0 {
-            Grounds::Assumed
-        } else if users >= self.new_rows && users as f32 >= BELIEF_QUERIES {
-            Grounds::Queries(count(users))
-        } else {
-            Grounds::Rows(count(self.samples))
         }
     }
 
@@ -78,23 +56,34 @@ impl<'a> Calibration<'a> {
         before.map(beyond)
     }
 
-    /// The miss rate of users' queries, interpolated linearly between the measured points.
-    pub(crate) fn missed_at(&self, effort: usize) -> Missed {
-        let sample =
-            Sample { queries: self.samples as f32, k: self.k as f32, live: self.live as f32 };
-        let missed = |recall: f32| sample.missed(1.0 - recall);
-        let mut before: Option<(u32, f32)> = None;
-        for &(high_effort, high) in self.points {
-            if high_effort as usize >= effort {
-                let high = missed(high);
-                return before.map_or(high, |(low_effort, low)| {
-                    let part =
-                        (effort as f32 - low_effort as f32) / (high_effort - low_effort) as f32;
-                    missed(low).toward(high, part)
-                });
+    /// The recall at an effort, interpolated linearly between the measured points.
+    pub(crate) fn recall_at(&self, effort: usize) -> f32 {
+        let at = self.points.partition_point(|point| (point.0 as usize) < effort);
+        match (self.points[..at].last(), self.points.get(at)) {
+            (Some(low), Some(high)) => {
+                low.1 + (high.1 - low.1) * (effort as f32 - low.0 as f32) / (high.0 - low.0) as f32
             }
-            before = Some((high_effort, high));
+            (low, high) => low.or(high).map_or(0.0, |point| point.1),
         }
-        before.map_or(Missed { likely: 1.0, most: 1.0 }, |(_, recall)| missed(recall))
+    }
+
+    /// The recall that rows must have, so that queries like them reach a target.
+    pub(crate) fn needed(&self, target: f32) -> f32 {
+        match self.samples {
+            0 => target,
+            samples => 1.0 - (1.0 - target - LUCK / samples as f32) / MISSED_TIMES,
+        }
+    }
+
+    /// The effort with which queries like the rows should reach a recall of `k` neighbours.
+    pub fn effort_for(&self, target: f32, k: usize, unit: EffortUnit) -> Option<usize> {
+        let needed = self.needed(target);
+        let at = self.points.iter().position(|point| point.1 >= needed)?;
+        let high = self.points[at];
+        let effort = self.points[..at].last().map_or(high.0, |low| {
+            let part = f64::from((needed - low.1) / (high.1 - low.1));
+            low.0 + rounded_up(f64::from(high.0.saturating_sub(low.0)) * part)
+        });
+        Some(unit.scaled(effort as usize, k, self.k))
     }
 }

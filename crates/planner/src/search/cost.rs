@@ -1,7 +1,6 @@
 //! Rough costs of searching a segment. They are good enough to decide whether a search runs inline,
 //! goes to a pool or is split, and whether a scan is cheaper than an index.
 
-use super::effort::visits;
 use super::filters::RARITY_POWER;
 use super::reads::Reads;
 use super::steps::{Reach, Steps};
@@ -87,25 +86,27 @@ impl Cost {
     /// the nearest passing rows are farther.
     pub(crate) fn of_index(effort: usize, index: &Indexed<'_>, passing: u64, row: RowCost) -> Self {
         let rows = index.rows as f64;
-        let rarity = rows / passing.max(1) as f64;
-        let visits = visits(effort, index, passing);
-        let steps = |effort: f64| Steps::of(&index.params, Reach { effort, visits }, rows, &row);
+        let rarity = (rows / passing.max(1) as f64).max(1.0);
+        let steps = |farther: f64| {
+            let visits = index.visits(effort).map(|visits| visits * farther);
+            Steps::of(&index.params, Reach { effort: effort as f64 * farther, visits }, rows, &row)
+        };
         let taken = match index.unit() {
-            EffortUnit::Candidates => {
-                let once = steps(effort as f64);
-                let times = match rarity {
-                    ..=1.0 => 1.0,
-                    _ if visits.is_some() && index.has_codes => 1.0,
-                    _ if visits.is_some() => MASKED_FACTOR,
-                    _ if index.has_codes => rarity.powf(RARITY_POWER),
-                    _ => rarity * MASKED_FACTOR,
-                };
-                once.times(times)
-            }
-            EffortUnit::Lists(_) => steps(effort as f64 * rarity.max(1.0).cbrt()),
+            EffortUnit::Candidates => steps(1.0).times(match rarity {
+                ..=1.0 => 1.0,
+                _ if index.has_codes => rarity.powf(RARITY_POWER),
+                _ => rarity * MASKED_FACTOR,
+            }),
+            EffortUnit::Lists(_) => steps(rarity.cbrt()),
             EffortUnit::Nothing => steps(0.0),
         };
         Self::new(&taken, row)
+    }
+
+    /// Searching an index, if the visits of searches like this one were counted.
+    pub(crate) fn of_visits(effort: usize, visits: f64, index: &Indexed<'_>, row: RowCost) -> Self {
+        let reach = Reach { effort: effort as f64, visits: Some(visits) };
+        Self::new(&Steps::of(&index.params, reach, index.rows as f64, &row), row)
     }
 
     fn new(&Steps { nanos, bytes, touched, reads }: &Steps, row: RowCost) -> Self {
@@ -153,7 +154,7 @@ const MASK_WORD_NANOS: f64 = 2.2;
 
 /// The slowdown of a walk that visits all rows nearer than the passing ones and checks each against
 /// the mask.
-const MASKED_FACTOR: f64 = 1.6;
+pub(crate) const MASKED_FACTOR: f64 = 1.6;
 
 /// The extra time for a row compared on its own instead of in a scan. If the row is not cached, it
 /// takes the measured time of a prefetched row times the factor below.
@@ -188,9 +189,8 @@ mod tests {
             has_codes: false,
             has_lists: false,
             calibration: None,
-            curves: &[],
-            filtered: None,
-            alike: None,
+            deleted: 0,
+            verdicts: None,
         }
     }
 

@@ -5,11 +5,12 @@
 
 use super::calibration::Calibration;
 use super::cost::Cost;
-use super::effort::{Indexed, index_effort};
-use super::plan::{Candidate, Candidates, Prediction, SearchPlan, Way};
+use super::effort::{NAMED, OUT_OF_REACH};
+use super::plan::{Candidate, Candidates, EXACT_ASKED, Prediction, SearchPlan, Way};
 use super::recall::Recall;
+use super::unit::EffortUnit;
 use crate::RowCost;
-use vicinal_types::{Effort, IndexParams, IvfCodes, IvfParams, RecallCurve};
+use vicinal_types::{Among, Effort, RecallCurve};
 
 /// The time of a byte from the store, at 100 MB/s.
 const BYTE_NANOS: u64 = 10;
@@ -24,6 +25,11 @@ const PROBE_NANOS: f64 = 15_000.0;
 /// The pieces that share a request, as far as they do not lie closer than its gap.
 const PIECES_PER_REQUEST: u64 = 4;
 const REQUEST_GAP_BYTES: u64 = 256 << 10;
+
+/// No effort is too high for the number of lists, since it also compares more rows.
+const UNIT: EffortUnit = EffortUnit::Lists(u32::MAX);
+
+const BY_ROWS: &str = "the effort that stored rows need, with a margin; searches of a far segment are not checked, so it has no bound";
 
 /// The facts about a far segment that a search is planned by.
 #[derive(Clone, Copy)]
@@ -87,7 +93,8 @@ impl FarSegment<'_> {
             return Candidates::skip();
         }
         let mut ways = Candidates::none();
-        let predict = |plan, recall| Prediction { plan, cost: self.cost(plan), recall };
+        let predict =
+            |plan, recall| Prediction { plan, cost: self.cost(plan), recall, climb: None };
         let predicted = Some(predict(SearchPlan::Scan, Recall::EXACT));
         ways.push(Candidate {
             way: Way::FarRows,
@@ -95,36 +102,42 @@ impl FarSegment<'_> {
             reason: "exact; reads the rows that pass",
         });
         if let Some(FarListFacts { curves, .. }) = self.lists {
-            // No effort is too high for the number of lists, since it also compares more rows.
-            let params =
-                IvfParams { lists: u32::MAX / 1_000, codes: IvfCodes::Rabitq { bits: 1 }, seed: 0 };
-            let (rows, calibration) = (self.rows, curves.first().map(Calibration::of));
-            let params = IndexParams::Ivf(params);
-            let indexed = Indexed {
-                rows,
-                params,
-                has_codes: false,
-                has_lists: false,
-                calibration,
-                curves,
-                filtered: None,
-                alike: None,
+            let plain = curves.iter().filter(|curve| curve.among == Among::All);
+            let plain = plain.filter(|curve| curve.k as usize <= k).max_by_key(|curve| curve.k);
+            let plain = plain.or(curves.first()).map(Calibration::of);
+            let (effort, reason) = match asked {
+                Effort::Exact => (None, EXACT_ASKED),
+                Effort::Candidates(effort) => (Some(UNIT.bounded(effort, k)), NAMED),
+                Effort::MinRecall(target) => {
+                    let effort = plain.and_then(|plain| self.effort_for(target, k, &plain, curves));
+                    (effort, effort.map_or(OUT_OF_REACH, |_| BY_ROWS))
+                }
             };
-            // A few deleted rows are no filter.
-            let among = if self.passing * 5 >= rows * 4 { rows } else { self.passing };
-            // A filter may lie in other clumps than the measured ones, so it never lowers the effort.
-            let least = index_effort(asked, k, &indexed, rows).map_or(0, |(effort, ..)| effort);
-            let chosen = index_effort(asked, k, &indexed, among);
-            let (predicted, reason) =
-                match chosen.map(|(effort, recall, why)| (effort.max(least), recall, why)) {
-                    Ok((effort, recall, why)) => {
-                        (Some(predict(SearchPlan::Index { effort }, recall)), why)
-                    }
-                    Err(why) => (None, why),
-                };
+            let predicted = effort.map(|effort| {
+                let found = plain.map(|curve| curve.recall_at(UNIT.unscaled(effort, k, curve.k)));
+                predict(SearchPlan::Index { effort }, Recall::assumed(found.unwrap_or(0.0)))
+            });
             ways.push(Candidate { way: Way::FarCodes, predicted, reason });
         }
         ways
+    }
+
+    /// The largest effort that rows need: among all, and among about as many as pass.
+    fn effort_for(
+        &self,
+        target: f32,
+        k: usize,
+        plain: &Calibration<'_>,
+        curves: &[RecallCurve],
+    ) -> Option<usize> {
+        let share = self.passing as f64 / self.rows as f64;
+        let gap = |curve: &RecallCurve| (curve.among.share() / share).ln().abs();
+        let least = curves.iter().map(gap).fold(f64::INFINITY, f64::min);
+        let mut near =
+            curves.iter().filter(|curve| curve.among != Among::All && gap(curve) == least);
+        near.try_fold(plain.effort_for(target, k, UNIT)?, |effort, curve| {
+            Some(effort.max(Calibration::of(curve).effort_for(target, k, UNIT)?))
+        })
     }
 
     /// What a plan takes from the store for one query.

@@ -24,12 +24,6 @@ pub(crate) fn compared_after_scan(effort: usize, k: usize, has_lists: bool) -> u
     compared(if has_lists { effort * EFFORT_BESIDE_LISTS } else { effort }, k)
 }
 
-/// The smallest effort with which a graph looks at the codes of the rows that pass.
-pub(crate) fn codes_from(rows: u64, passing: u64) -> usize {
-    let effort = (passing as f64).powi(2) / (rows.max(1) * CODES_PER_CANDIDATE) as f64;
-    rounded_up(effort) as usize
-}
-
 /// Whether a graph looks at the codes of the rows that pass, instead of walking to them.
 pub(crate) fn looks_at_codes(effort: usize, rows: u64, passing: u64) -> bool {
     let codes = effort as u64 * CODES_PER_CANDIDATE;
@@ -46,22 +40,18 @@ const EFFORT_BESIDE_LISTS: usize = 3;
 /// The cost of a row of a list, in scattered codes.
 const CODES_PER_LISTED: f64 = 0.125;
 
-/// The measured shares next to [`LISTED_SHARE_MAX`].
-const LAST_LISTED: f64 = 0.12;
-const FIRST_WALKED: f64 = 0.25;
-
-/// The work of a graph with lists in 1-bit codes, if it goes by them.
-pub(crate) fn listed_codes(effort: usize, k: usize, rows: u64, passing: u64) -> Option<u64> {
+/// The lists that a graph probes for a named effort, if it goes by them.
+pub(crate) fn probed_lists(effort: usize, k: usize, rows: u64, passing: u64) -> Option<usize> {
     let (share, tens) = (passing as f64 / rows as f64, (k as f64 / 10.0).max(1.0));
     let lists = PROBED_PER_CANDIDATE * effort as f64 / tens * (tens / share).sqrt().sqrt();
     let part = lists.ceil() / rows.isqrt() as f64;
     let pays = share <= LISTED_SHARE_MAX && part <= PROBED_MAX.min(share * READ_PER_PASSING);
-    pays.then(|| rounded_up(part * rows as f64 * CODES_PER_LISTED).into())
+    pays.then(|| rounded_up(lists) as usize)
 }
 
-/// The share whose curves tell about a graph with lists. Nothing lies between lists and a walk.
-pub(crate) fn on_its_side(share: f64) -> f64 {
-    if share <= LISTED_SHARE_MAX { share.min(LAST_LISTED) } else { share.max(FIRST_WALKED) }
+/// The work of probing so many lists, in 1-bit codes.
+pub(crate) fn listed_codes(lists: usize, rows: u64) -> u64 {
+    rounded_up(lists as f64 * rows.isqrt() as f64 * CODES_PER_LISTED).into()
 }
 
 #[cfg(test)]
@@ -70,7 +60,9 @@ mod tests {
 
     #[test]
     fn lists_serve_some_percent_of_a_million_rows_for_less_than_their_codes() {
-        let codes = |effort, k, passing| listed_codes(effort, k, 1_000_000, passing);
+        let codes = |effort, k, passing| {
+            probed_lists(effort, k, 1_000_000, passing).map(|lists| listed_codes(lists, 1_000_000))
+        };
         assert_eq!([1_000, 200_000].map(|passing| codes(24, 10, passing)), [None; 2]);
         // 52 and 41 of 1,000 lists.
         assert_eq!(
@@ -78,6 +70,5 @@ mod tests {
             [6_500, 5_125].map(Some)
         );
         assert_eq!((codes(128, 10, 30_000), codes(240, 100, 30_000)), (None, Some(11_625)));
-        assert_eq!([0.03, 0.15, 0.2, 0.5].map(on_its_side), [0.03, 0.12, 0.25, 0.5]);
     }
 }

@@ -63,21 +63,22 @@ impl MultiSegment<'_> {
         };
         let of_curve = |(curve, times): (Calibration<'_>, f64)| {
             let mut efforts = curve.points.iter().map(|(effort, _)| *effort as usize);
-            let effort = efforts.find(|effort| 1.0 - curve.missed_at(*effort).most >= target)?;
+            let effort = efforts.find(|effort| curve.recall_at(*effort) >= curve.needed(target))?;
             #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
             Some((effort as f64 * times).ceil() as usize)
         };
         self.curves_for(k).filter_map(of_curve).min()
     }
 
-    /// The recall of the best `k` rows if `count` rows are scored.
+    /// The recall of the best `k` rows if `count` rows are scored. Only stored rows were measured, so
+    /// it has no bound.
     pub fn recall(&self, count: usize, k: usize) -> Option<Recall> {
         let of_curve = |(curve, times): (Calibration<'_>, f64)| {
             #[expect(clippy::cast_possible_truncation, reason = "it is at most the count")]
             let effort = (count as f64 / times) as usize;
-            (effort >= curve.k).then(|| Recall::of(curve.missed_at(effort), curve.grounds()))
+            (effort >= curve.k).then(|| Recall::assumed(curve.recall_at(effort)))
         };
-        self.curves_for(k).filter_map(of_curve).max_by(|a, b| a.at_least.total_cmp(&b.at_least))
+        self.curves_for(k).filter_map(of_curve).max_by(|a, b| a.expected.total_cmp(&b.expected))
     }
 
     /// The curves that hold for `k`, each with the factor of its efforts.
@@ -141,6 +142,6 @@ mod tests {
         assert_eq!(chosen(MultiSegment { passing: 110, ..segment }, Effort::DEFAULT, 10), None);
         assert_eq!(chosen(MultiSegment { curves: &[], ..segment }, Effort::Candidates(5), 1), None);
         let recall = segment.recall(250, 25).expect("measured");
-        assert!((0.95..0.985).contains(&recall.at_least), "{recall:?}");
+        assert_eq!(recall, Recall::assumed(0.99));
     }
 }

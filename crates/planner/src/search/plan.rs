@@ -1,8 +1,11 @@
 //! Lists every way to search a segment with its cost. The cheapest is the plan.
 
+mod named;
+mod recalled;
+
+use super::climb::Climb;
 use super::cost::Cost;
-use super::effort::{Indexed, index_effort};
-use super::filters::{codes_from, compared, compared_after_scan, listed_codes, looks_at_codes};
+use super::effort::Indexed;
 use super::unit::EffortUnit;
 use crate::{Recall, RowCost};
 use vicinal_types::{Density, Effort};
@@ -64,7 +67,7 @@ pub enum SearchPlan {
     Scan,
     /// Search the index with this effort.
     Index {
-        /// Candidates kept, or lists probed. Fewer than k candidates only if that was measured.
+        /// Candidates kept, or lists probed. For a recall, it is the effort of the usual rung.
         effort: usize,
     },
 }
@@ -78,6 +81,8 @@ pub struct Prediction {
     pub cost: Cost,
     /// The recall to expect, and how sure that is.
     pub recall: Recall,
+    /// For a recall, how each query finds its own effort. The other figures are then the usual ones.
+    pub climb: Option<Climb>,
 }
 
 /// A way of searching, with its prediction.
@@ -133,7 +138,17 @@ impl Way {
 impl Prediction {
     /// The prediction for skipping a segment in which no row passes.
     pub const SKIPPED: Self =
-        Self { plan: SearchPlan::Skip, cost: Cost::NOTHING, recall: Recall::EXACT };
+        Self { plan: SearchPlan::Skip, cost: Cost::NOTHING, recall: Recall::EXACT, climb: None };
+}
+
+/// Why no index is used for an exact search.
+pub(super) const EXACT_ASKED: &str = "exact search was asked for";
+
+impl Candidate {
+    /// A way that cannot meet the request.
+    pub(super) fn refused(way: Way, reason: &'static str) -> Self {
+        Self { way, predicted: None, reason }
+    }
 }
 
 impl Candidates {
@@ -207,10 +222,25 @@ pub fn plan_search(effort: Effort, k: usize, segment: &Segment<'_>) -> Candidate
         return candidates;
     }
     candidates.count = 0;
-    if let Some(indexed) = &index {
-        push_index(&mut candidates, effort, k, indexed, segment);
+    let scan = scan(segment, effort);
+    match (&index, effort) {
+        (None, _) => {}
+        (Some(_), Effort::Exact) => candidates.push(Candidate::refused(Way::Index, EXACT_ASKED)),
+        (Some(indexed), _) if indexed.unit() == EffortUnit::Nothing => {
+            let plan = SearchPlan::Index { effort: k.max(1) };
+            let cost = Cost::of_index(k.max(1), indexed, indexed.rows, segment.row);
+            let predicted = Some(Prediction { plan, cost, recall: Recall::EXACT, climb: None });
+            candidates.push(Candidate { way: Way::Index, predicted, reason: "the index is exact" });
+        }
+        (Some(indexed), Effort::Candidates(effort)) => {
+            candidates.push(named::way(effort, k, indexed, segment));
+        }
+        (Some(indexed), Effort::MinRecall(asked)) => {
+            let scan_nanos = scan.predicted.map_or(0, |scan| scan.cost.latency_nanos);
+            recalled::Wish { asked, k, indexed, segment, scan_nanos }.push_ways(&mut candidates);
+        }
     }
-    candidates.push(scan(segment, effort));
+    candidates.push(scan);
     candidates
 }
 
@@ -242,80 +272,11 @@ fn scan(segment: &Segment<'_>, effort: Effort) -> Candidate {
     } else {
         (read, Recall::EXACT, reason)
     };
-    Candidate { way, predicted: Some(Prediction { plan: SearchPlan::Scan, cost, recall }), reason }
-}
-
-fn push_index(
-    candidates: &mut Candidates,
-    asked: Effort,
-    k: usize,
-    indexed: &Indexed<'_>,
-    segment: &Segment<'_>,
-) {
-    let Segment { passing: density, row, .. } = *segment;
-    let passing = density.count;
-    let rows = indexed.rows;
-    let (effort, recall, reason) = match index_effort(asked, k, indexed, passing) {
-        Ok(found) => found,
-        Err(reason) => {
-            return candidates.push(Candidate { way: Way::Index, predicted: None, reason });
-        }
-    };
-    let is_masked = passing < rows && indexed.unit() != EffortUnit::Nothing;
-    let is_coded = is_masked && indexed.has_codes;
-    let compared = compared(effort, k);
-    if is_coded && passing <= 2 * compared {
-        let reason = "so few rows pass that the index compares with them, too";
-        return candidates.push(Candidate { way: Way::Codes, predicted: None, reason });
+    Candidate {
+        way,
+        predicted: Some(Prediction { plan: SearchPlan::Scan, cost, recall, climb: None }),
+        reason,
     }
-    let predicted = |cost| Some(Prediction { plan: SearchPlan::Index { effort }, cost, recall });
-    let listed = (is_coded && indexed.has_lists).then(|| listed_codes(effort, k, rows, passing));
-    if let Some(codes) = listed.flatten() {
-        let cost = Cost::of_codes(codes, compared, row);
-        let reason = "the codes of the nearest lists, the best rows that pass compared";
-        return candidates.push(Candidate { way: Way::Codes, predicted: predicted(cost), reason });
-    }
-    if is_coded && looks_at_codes(effort, rows, passing) {
-        let cost = Cost::of_codes(passing, compared_after_scan(effort, k, indexed.has_lists), row);
-        let reason = "the codes of the rows that pass, the best compared";
-        return candidates.push(Candidate { way: Way::Codes, predicted: predicted(cost), reason });
-    }
-    let among = if is_masked { passing } else { rows };
-    let mut cost = Cost::of_index(effort, indexed, among, row);
-    if is_masked && !indexed.has_codes && indexed.unit() == EffortUnit::Candidates {
-        // These graphs fall back to comparing the passing rows when a walk would not pay. In that
-        // case the plan can scan directly.
-        let compared = Cost::of_survivors(density, rows, row);
-        let latency_nanos = compared.latency_nanos + 1;
-        cost = cost.cheaper(Cost { latency_nanos, ..compared });
-    }
-    candidates.push(Candidate { way: Way::Index, predicted: predicted(cost), reason });
-    if let (true, Effort::MinRecall(target)) = (is_coded, asked)
-        && let Some(codes) = codes_instead(target, k, indexed, passing, row)
-    {
-        candidates.push(codes);
-    }
-}
-
-/// An alternative to a sufficient walk: raise the effort until the graph scans codes, which may
-/// cost less.
-fn codes_instead(
-    target: f32,
-    k: usize,
-    indexed: &Indexed<'_>,
-    passing: u64,
-    row: RowCost,
-) -> Option<Candidate> {
-    let effort = Effort::Candidates(codes_from(indexed.rows, passing));
-    let (effort, recall, _) = index_effort(effort, k, indexed, passing).ok()?;
-    let compared = compared(effort, k);
-    if recall.at_least < target || passing <= 2 * compared {
-        return None;
-    }
-    let cost = Cost::of_codes(passing, compared_after_scan(effort, k, indexed.has_lists), row);
-    let predicted = Some(Prediction { plan: SearchPlan::Index { effort }, cost, recall });
-    let reason = "more effort, which looks at the codes of the rows that pass";
-    Some(Candidate { way: Way::Codes, predicted, reason })
 }
 
 #[cfg(test)]

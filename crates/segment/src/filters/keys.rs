@@ -45,11 +45,14 @@ pub fn without_keys(schema: &Schema, filter: &RowFilter) -> Result<Option<RowFil
     let (met, left): (Vec<_>, Vec<_>) =
         conditions.iter().partition(|node| reading.allowed(node).is_some_and(|of| of.is_all));
     // A parameter that nothing uses stays, so that the filter is refused as usual.
-    let is_left = |name: &String| {
-        left.iter().any(|node| uses(node, name)) || !met.iter().any(|node| uses(node, name))
-    };
-    let parameters = filter.parameters.iter().filter(|(name, _)| is_left(name));
-    let parameters: Parameters = parameters.map(|(name, of)| (name.clone(), of.clone())).collect();
+    let mut spent = BTreeSet::new();
+    for node in &met {
+        each_parameter(node, &mut |name| _ = spent.insert(name));
+    }
+    for node in &left {
+        each_parameter(node, &mut |name| _ = spent.remove(name));
+    }
+    let parameters = filter.parameters.chosen(|name| !spent.contains(name));
     let root = match left[..] {
         [] if parameters.is_empty() => return Ok(None),
         [] => return Ok(Some(filter.clone())),
@@ -130,10 +133,12 @@ impl Reading<'_> {
     }
 }
 
-fn uses(node: &Node, parameter: &str) -> bool {
+fn each_parameter<'a>(node: &'a Node, visit: &mut impl FnMut(&'a str)) {
     match node.kind() {
-        NodeKind::Parameter(name) => name == parameter,
-        NodeKind::Call(_, operands) => operands.iter().any(|operand| uses(operand, parameter)),
-        NodeKind::Column(_) | NodeKind::Value(_) => false,
+        NodeKind::Parameter(name) => visit(name),
+        NodeKind::Call(_, operands) => {
+            operands.iter().for_each(|operand| each_parameter(operand, visit))
+        }
+        NodeKind::Column(_) | NodeKind::Value(_) => {}
     }
 }

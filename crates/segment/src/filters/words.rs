@@ -7,6 +7,7 @@ use arrow_buffer::{BooleanBuffer, Buffer};
 use vicinal_filter::{EvaluateError, WordTest, WordsWanted};
 use vicinal_postings::Asked;
 use vicinal_text::Query;
+use vicinal_types::limits::QUERY_WORDS_MAX;
 use vicinal_types::{Bitmap, Cancel, Error, Result, Schema};
 
 use super::indexed::IndexedRows;
@@ -19,6 +20,13 @@ const LISTED_NANOS: u64 = 2;
 /// only synonyms and long phrases reach it.
 const TESTS_BYTES_MAX: usize = 128 << 20;
 
+/// Tests with less text and memory than this are analysed within some milliseconds. They get no look at the
+/// deadline, so that a late search still reaches its partial answer.
+const UNWATCHED_BYTES_MAX: usize = 32 << 10;
+
+/// Nanoseconds for finding a word in a dictionary.
+const LOOKUP_NANOS: u64 = 500;
+
 /// A test whose words are analysed.
 pub(super) struct Words {
     recipe: Recipe,
@@ -28,10 +36,19 @@ pub(super) struct Words {
 
 impl Words {
     /// Analyses the tests of a filter. Equal ones, such as those of one parameter, share their words.
-    pub(super) fn of_tests(schema: &Schema, tests: &[WordTest]) -> Result<Vec<Arc<Self>>> {
+    pub(super) fn of_tests(
+        schema: &Schema,
+        tests: &[WordTest],
+        cancel: &Cancel,
+    ) -> Result<Vec<Arc<Self>>> {
         let mut all: Vec<Arc<Self>> = Vec::with_capacity(tests.len());
         let mut bytes = 0;
+        let mut text_bytes = 0;
         for test in tests {
+            if bytes + text_bytes > UNWATCHED_BYTES_MAX {
+                cancel.check()?;
+            }
+            text_bytes += test.text.len();
             let is_same = |known: &WordTest| {
                 known.wanted == test.wanted && known.index == test.index && known.text == test.text
             };
@@ -66,8 +83,23 @@ impl Words {
         Ok(Self { recipe, query, words_min })
     }
 
+    /// About the time of some tests. An estimate cannot be stopped, so it looks up no more words than one query has.
+    #[inline]
+    pub(super) fn nanos_of_all(tests: &[Arc<Self>], rows: IndexedRows<'_>) -> u64 {
+        let mut word_count = 0;
+        let nanos = |test: &Arc<Self>| {
+            let own_count = test.query.words().len();
+            word_count += own_count;
+            if word_count <= QUERY_WORDS_MAX {
+                return test.nanos(rows);
+            }
+            LOOKUP_NANOS * own_count as u64 + LISTED_NANOS * u64::from(rows.rows().len())
+        };
+        tests.iter().map(nanos).sum()
+    }
+
     /// About the time of [`rows`](Self::rows).
-    pub(super) fn nanos(&self, of: IndexedRows<'_>) -> u64 {
+    fn nanos(&self, of: IndexedRows<'_>) -> u64 {
         let (shelf, all) = of.shelf();
         let made = shelf.get(&self.recipe).unwrap_or_default();
         let lists = made.slices.iter().flat_map(|slice| {
@@ -83,6 +115,7 @@ impl Words {
         of: IndexedRows<'_>,
         cancel: &Cancel,
     ) -> Result<Bitmap, EvaluateError> {
+        cancel.check()?;
         let unready = |error: Error| {
             cancel
                 .check()

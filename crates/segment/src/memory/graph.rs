@@ -2,29 +2,32 @@
 //! segment was sealed until its file has an index of its own.
 
 use super::MemoryView;
-use crate::recalls::{AskedCurve, Recalls};
+use crate::auditor::{Auditor, Find, Setting, keys, reruns};
 use crate::rows::Stretch;
-use std::sync::atomic::AtomicU64;
 use vicinal_index::{
-    Found, GrowingHnsw, GrowingRecords, HnswParams, IndexError, Scratch, Search, TopK, Vectors,
-    Work, scan,
+    Attempt, Gauge, GrowingHnsw, GrowingRecords, GrowingRows, Guide, HnswParams, IndexError,
+    Scratch, Search, SearchError, TopK, Vectors, Work, scan,
 };
-use vicinal_planner::Calibration;
+use vicinal_planner::{Audit, Calibration, Indexed, Rivalry, Verdicts};
 use vicinal_types::{Cancel, ColumnId, ElementType, GraphParams, IndexParams, Stopped, VectorType};
 
-/// The recall assumed for a graph of records until queries were run. It is that of word vectors,
+/// The recall assumed for a graph of records at a named effort. It is that of word vectors,
 /// which are hard. Other data needs less than half the effort.
 const OF_RECORDS: Calibration<'_> = Calibration {
     k: 10,
     samples: 0,
     points: &[(16, 0.85), (32, 0.92), (64, 0.955), (128, 0.975), (256, 0.99), (512, 0.995)],
-    live: 0,
-    new_rows: 0,
     visits: &[],
 };
 
 /// Rows sampled for a graph to learn the distribution of the data.
 const SAMPLE_ROWS: u32 = 4_096;
+
+/// Rows that are audited each time the graph doubles. That costs a twentieth of the inserts.
+const AUDITED_ROWS: u32 = 256;
+
+/// Searches learn of so many of these audits at a time.
+const PUBLISHED_TOGETHER: u32 = 16;
 
 /// A graph over a vector column of a segment in memory.
 #[derive(Debug)]
@@ -33,9 +36,15 @@ pub struct GrowingGraph {
     pub column: ColumnId,
     params: IndexParams,
     graph: Kind,
-    recalls: Recalls,
-    /// The number of the first recorded user query that was not yet run on this graph.
-    pub next_query: AtomicU64,
+    pub(crate) gauge: Gauge,
+    pub(crate) auditor: Auditor,
+}
+
+/// The first rows of a view, all of which are in its graph.
+#[derive(Clone, Copy)]
+pub(crate) struct Linked<'a> {
+    pub(crate) view: &'a MemoryView,
+    pub(crate) visible: u32,
 }
 
 #[derive(Debug)]
@@ -58,23 +67,17 @@ impl GrowingGraph {
         view: &MemoryView,
         capacity: u32,
     ) -> Result<Self, IndexError> {
+        let sample = sample(view, column, kind)?;
         let (graph, params) = if kind.element() == ElementType::Binary {
             let graph = Kind::Hnsw(Box::new(GrowingHnsw::new(params, kind, capacity)?));
             (graph, IndexParams::Hnsw(params))
         } else {
             let HnswParams { m, ef_construction, seed, codes: _ } = params;
             let params = GraphParams::inlined(m, ef_construction, seed);
-            let sample = sample(view, column, kind)?;
             let graph = Kind::Records(Box::new(GrowingRecords::new(params, &sample, capacity)?));
             (graph, IndexParams::Graph(params))
         };
-        Ok(Self {
-            column,
-            params,
-            graph,
-            recalls: Recalls::default(),
-            next_query: AtomicU64::new(0),
-        })
+        Ok(Self { column, params, graph, gauge: Gauge::new(&sample), auditor: Auditor::default() })
     }
 
     /// The number of rows, counted from row 0, that the graph covers.
@@ -98,67 +101,82 @@ impl GrowingGraph {
         }
     }
 
-    /// The recall that queries have measured on this graph so far.
-    pub fn asked_curve(&self) -> AskedCurve {
-        self.recalls.curve()
-    }
-
-    /// The expected recall, if more is known than the default for any graph.
-    pub fn calibration<'a>(&self, asked: &'a AskedCurve) -> Option<Calibration<'a>> {
-        match (asked.as_deref(), &self.graph) {
-            (Some(asked), _) => Some(Calibration::of_growing(asked)),
-            (None, Kind::Records(_)) => Some(OF_RECORDS),
-            (None, Kind::Hnsw(_)) => None,
+    /// Describes it for the planner, if `rows` of its segment's `all` rows are not deleted.
+    pub(crate) fn indexed<'a>(&self, verdicts: &'a Verdicts, rows: u64, all: u32) -> Indexed<'a> {
+        Indexed {
+            deleted: u64::from(all).saturating_sub(rows),
+            has_codes: false,
+            calibration: self.records().map(|_| OF_RECORDS),
+            verdicts: Some(verdicts),
+            ..Indexed::new(self.params, rows)
         }
     }
 
-    /// Runs the next row to be inserted as a query, if it is one of the rows sampled to measure
-    /// recall.
+    /// Audits the next row to be inserted, if it is one of the sample. It is a fair query, because the
+    /// graph was not built around it.
     ///
     /// # Errors
-    /// [`Stopped`] when `cancel` says so.
-    pub fn ask_next(
+    /// If `cancel` says to stop.
+    pub fn audit_next(
         &self,
         view: &MemoryView,
         scratch: &mut Scratch,
         cancel: &Cancel,
-    ) -> Result<(), Stopped> {
-        let next = self.inserted();
-        if !Recalls::wants(next) {
+    ) -> Result<(), SearchError> {
+        let rows = self.inserted();
+        let step = (1 << rows.max(Auditor::ROWS_MIN).ilog2()) / AUDITED_ROWS;
+        if rows < Auditor::ROWS_MIN || !rows.is_multiple_of(step) {
             return Ok(());
         }
-        self.recalls.count_row();
-        self.ask(view, vector(view, self.column, next), scratch, cancel)
+        if rows.is_power_of_two() {
+            self.auditor.amend(|ledger| *ledger = std::mem::take(ledger).grown(2.0));
+        }
+        let ladder = Indexed::new(self.params, rows.into()).ladder(1, rows.into());
+        let setting = Setting { ladder, allowed: None, rows };
+        let query = vector(view, self.column, rows);
+        let audit = self.audit(view, query, &setting, Rivalry::NONE, scratch, cancel)?;
+        self.auditor.book(&Audit { is_row: true, ..audit }, None);
+        if rows.is_multiple_of(step * PUBLISHED_TOGETHER) {
+            self.auditor.publish();
+        }
+        Ok(())
     }
 
-    /// Whether the graph has enough rows for a measured recall to stay valid for a while.
-    pub fn can_learn(&self) -> bool {
-        self.inserted() >= Recalls::ROWS_MIN
-    }
-
-    /// Runs a query exactly and then with increasing effort. Later searches are planned with the
-    /// resulting recall.
-    ///
-    /// # Errors
-    /// [`Stopped`] when `cancel` says so.
-    pub fn ask(
+    /// Searches for a query exactly, and then at each rung.
+    pub(crate) fn audit(
         &self,
         view: &MemoryView,
         query: &[u8],
+        Setting { ladder, allowed, rows }: &Setting,
+        rivalry: Rivalry,
         scratch: &mut Scratch,
         cancel: &Cancel,
-    ) -> Result<(), Stopped> {
-        let visible = self.inserted().min(view.row_count);
-        let mut top = TopK::new(Recalls::K as usize);
+    ) -> Result<Audit, SearchError> {
+        let allowed = allowed.as_deref();
+        // A mask does not cover the rows that have come since.
+        let visible = allowed.map_or(self.inserted(), |_| *rows).min(view.row_count);
+        let mut top = TopK::new(ladder.group.wanted());
         for Stretch { part, first_row, rows } in view.stretches(self.column, 0..visible) {
             // The range starts at row 0, so each stretch starts at the start of its part.
-            let (vectors, work) = (part.some(rows), &mut Work::default());
-            scan(&vectors, query, None, first_row, &mut top, work, cancel)?;
+            scan(
+                &part.some(rows),
+                query,
+                allowed,
+                first_row,
+                &mut top,
+                &mut Work::default(),
+                cancel,
+            )?;
         }
-        self.recalls.ask(&top.into_sorted(), |effort| {
-            let search = Search::new(Recalls::K as usize, effort);
-            Ok(self.search(view, visible, query, &search, scratch, cancel)?.neighbors)
-        })
+        let truth = top.into_sorted();
+        let find: Find<'_> = &|effort, guide, scratch| {
+            let search = Search { allowed, ..Search::new(ladder.group.wanted(), effort) };
+            Ok(self.search(Linked { view, visible }, query, &search, guide, scratch, cancel)?)
+        };
+        let visits = |work: &Work| self.records().map_or(work.distances, |_| work.expanded);
+        let reruns = reruns(ladder, &truth, find, visits, scratch)?;
+        let sorter = ladder.sorter(self.gauge.bearing(query, scratch), rivalry);
+        Ok(Audit { sorter, is_row: false, truth: keys(&truth), reruns })
     }
 
     /// Rows of the view that could be inserted but are not.
@@ -191,24 +209,32 @@ impl GrowingGraph {
         }
     }
 
-    /// Finds the nearest of the first `visible` rows, which must be inserted.
-    ///
-    /// # Errors
-    /// [`Stopped`] when `cancel` says so.
-    pub fn search(
+    /// Finds the nearest rows. A growing graph has no codes or lists to be guided to.
+    pub(crate) fn search(
         &self,
-        view: &MemoryView,
-        visible: u32,
+        Linked { view, visible }: Linked<'_>,
         query: &[u8],
         search: &Search<'_>,
+        guide: Guide<'_>,
         scratch: &mut Scratch,
         cancel: &Cancel,
-    ) -> Result<Found, Stopped> {
+    ) -> Result<Attempt, Stopped> {
         let row = |row| vector(view, self.column, row);
-        match &self.graph {
-            Kind::Records(graph) => graph.search(row, visible, query, search, scratch, cancel),
-            Kind::Hnsw(graph) => graph.search(row, visible, query, search, scratch, cancel),
-        }
+        let found = match (&self.graph, guide) {
+            (Kind::Records(graph), Guide::Walk(judge)) => {
+                return graph.attempt(
+                    GrowingRows { row, visible },
+                    query,
+                    search,
+                    judge,
+                    scratch,
+                    cancel,
+                );
+            }
+            (Kind::Records(graph), _) => graph.search(row, visible, query, search, scratch, cancel),
+            (Kind::Hnsw(graph), _) => graph.search(row, visible, query, search, scratch, cancel),
+        };
+        found.map(Attempt::from)
     }
 
     /// The number of rows that fit in the graph and have the column. Rows written after the column

@@ -1,32 +1,25 @@
 //! The index of a vector column in a sealed segment, and what searches have learned about it.
 
-mod alike;
 mod filter_history;
-mod lessons;
 mod partial;
 
-pub(crate) use alike::Likeness;
-pub use alike::{AlikeSearches, AskedQuery, LearnedKind};
 pub use filter_history::{Claim, FilterHistory, Worth};
-pub(crate) use lessons::LearnedCurves;
 pub use partial::PartialIndex;
 
 use super::SegmentFile;
 use super::residence::let_go;
 use crate::attachments::Attachments;
+use crate::auditor::Auditor;
 use crate::index_copies::{HotIndex, HotMemory};
-use crate::steadiness::Steadiness;
-use alike::Kinds;
 use arc_swap::{ArcSwapOption, Guard};
 use bytes::Bytes;
-use lessons::Lessons;
+use parking_lot::Mutex;
 use std::cell::RefCell;
 use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_index::{Index, OnDisk};
 use vicinal_planner::Learned;
-use vicinal_types::{Clock, ColumnId, RecallCurve};
+use vicinal_types::{Clock, ColumnId, IndexParams, RecallCurve};
 
 /// An index over a vector column of a sealed segment.
 #[derive(Debug)]
@@ -37,19 +30,14 @@ pub struct BuiltIndex {
     mapped: Index,
     /// A copy in faster memory, while there is one.
     hot: ArcSwapOption<HotIndex>,
-    /// The recall curves measured when the index was built.
+    /// The recall curve that was measured when the index was built. An exact index has none.
     pub curves: Vec<RecallCurve>,
-    lessons: Lessons,
-    /// The watch over what unfiltered queries have taught.
-    pub steadiness: Steadiness,
-    /// The recall of searches for other numbers of neighbours, or under new filters.
-    pub alike: Kinds,
+    /// How users' queries fare on that curve. Rank: a leaf.
+    learned: Mutex<Learned>,
+    /// Tells searches for a recall where to end.
+    pub auditor: Auditor,
     /// The partial indexes that frequent filters search instead.
     pub partial: Attachments<FilterHistory, PartialIndex>,
-    /// The number of the first recorded query that was not yet run on this index.
-    pub next_query: AtomicU64,
-    /// The number of the first recorded filtered query that was not yet run on this index.
-    pub next_filtered: AtomicU64,
     /// The size of the file.
     pub file_bytes: u64,
     /// Whether this is an in-memory stand-in until the segment has its final index.
@@ -65,18 +53,14 @@ impl BuiltIndex {
         learned: Learned,
         file_bytes: u64,
     ) -> Self {
-        let (hot, lessons) = (ArcSwapOption::empty(), Lessons::new(learned, &curves));
         Self {
             column,
             mapped: index,
-            hot,
+            hot: ArcSwapOption::empty(),
             curves,
-            lessons,
-            steadiness: Steadiness::default(),
-            alike: Kinds::default(),
+            learned: Mutex::new(learned),
+            auditor: Auditor::default(),
             partial: Attachments::default(),
-            next_query: AtomicU64::new(0),
-            next_filtered: AtomicU64::new(0),
             file_bytes,
             is_interim: false,
         }
@@ -93,45 +77,33 @@ impl BuiltIndex {
         self.curves.first().filter(|curve| !curve.points.is_empty())
     }
 
-    /// The measured curves as adjusted by users' queries, if there were any.
-    pub fn learned_curves(&self) -> Guard<Option<Arc<Vec<RecallCurve>>>> {
-        self.lessons.curves()
+    /// Adds a user query's recall at each point of the measured curve.
+    pub(crate) fn learn(&self, recalls: &[f32]) {
+        self.learned.lock().add(recalls);
     }
 
-    /// Adds a user query's recall at each point of the measured curve, and its visits relative to
-    /// the measured ones. Returns everything learned so far, and how many of its queries are
-    /// stored.
-    pub fn learn(&self, asked: (Vec<f32>, f32)) -> (Learned, f64) {
-        match self.measured() {
-            Some(_) => self.lessons.add(&asked, &self.curves, &self.steadiness),
-            None => (self.learned(), 0.0),
-        }
-    }
-
-    /// Takes over what queries have taught the index that had most of these rows before a merge.
-    /// No search may see this one yet.
-    pub fn inherit(&self, former: &Self) {
-        let is_alike = self.mapped.params().with_seed(0) == former.mapped.params().with_seed(0);
-        let Some((from, to)) = former.measured().zip(self.measured()).filter(|_| is_alike) else {
-            return;
+    /// Takes over what users' queries have taught the index of a merge's largest input. This one has
+    /// so many `times` its rows, and no search may see it yet.
+    pub fn inherit(&self, former: &Self, times: f32) {
+        let is_alike = match (self.mapped.params(), former.mapped.params()) {
+            // The number of lists follows the rows, and so do the rungs.
+            (IndexParams::Ivf(own), IndexParams::Ivf(other)) => own.codes == other.codes,
+            (own, other) => own.with_seed(0) == other.with_seed(0),
         };
-        self.lessons.begin_with(former.learned().inherited(from, to), &self.curves);
-        if from == to {
-            self.alike.begin_with(&former.alike.learned());
-            if self.learned().queries > 0.0 {
-                self.next_query.store(former.next_query.load(Ordering::Relaxed), Ordering::Relaxed);
-            }
+        if !is_alike || self.mapped.has_handicap() != former.mapped.has_handicap() {
+            return;
+        }
+        let inherited = former.auditor.ledger().grown(times);
+        self.auditor.amend(|ledger| ledger.take_queries(&inherited));
+        if former.measured() == self.measured() {
+            let learned = former.learned();
+            *self.learned.lock() = learned;
         }
     }
 
-    /// Everything learned from users' queries.
+    /// How users' queries fare on the measured curve.
     pub fn learned(&self) -> Learned {
-        self.lessons.learned()
-    }
-
-    /// Records that the manifest has stored the results of `queries` queries.
-    pub fn learned_is_stored(&self, queries: f64) {
-        self.lessons.is_stored(queries);
+        self.learned.lock().clone()
     }
 
     /// Recall@10 by effort, without a filter.

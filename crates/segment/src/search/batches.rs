@@ -12,6 +12,7 @@ impl Question {
     /// are asked again and again.
     pub(super) fn shares_rows(&self, target: Target<'_>) -> bool {
         let is_walk = self.memory_of(target.segment).is_some()
+            || target.part.climb.is_some()
             || self.keys != KeyRange::ALL
             || target.part.passing.partial.is_some();
         if target.part.plan == SearchPlan::Scan {

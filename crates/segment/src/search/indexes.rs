@@ -5,18 +5,42 @@
 //! round costs more than all earlier ones together. Rows inside the inner radius come first and
 //! are dropped.
 
-use super::{Question, Target, go_on_without};
+use super::climbs::Climbing;
+use super::ways::file_indexed;
+use super::{Question, SegmentPlan, Target, go_on_without};
+use crate::auditor::{Auditor, Find};
 use crate::scratches::Buffers;
 use crate::sealed::{PartialIndex, SealedView};
-use vicinal_index::{Found, KeyRange, Search as IndexSearch, Work};
-use vicinal_planner::{EffortUnit, SearchPlan};
-use vicinal_types::{Result, Stopped};
+use std::sync::Arc;
+use vicinal_index::{
+    Attempt, Guide, Index, KeyRange, KnownRows, Search as IndexSearch, SearchError, Vectors, Work,
+};
+use vicinal_planner::{Climb, EffortUnit, Prediction, Recall, SearchPlan};
+use vicinal_types::{Bitmap, Result, Stopped};
 
 /// Rows that an index is asked for at first.
 const FIRST: usize = 32;
 
 /// Factor by which the request grows when too few of the results are wanted.
 const GROWTH: usize = 4;
+
+/// One request to an index.
+#[derive(Clone, Copy)]
+pub(super) struct Round {
+    pub(super) wanted: usize,
+    pub(super) effort: usize,
+    pub(super) climb: Option<Climb>,
+}
+
+/// A built index, and the rows of it that may be found.
+struct Searched<'a> {
+    index: &'a Index,
+    vectors: &'a Vectors,
+    auditor: &'a Auditor,
+    allowed: Option<&'a Arc<Bitmap>>,
+    known: Option<&'a KnownRows>,
+    passing: u64,
+}
 
 impl Question {
     /// How many rows an index is asked for at first.
@@ -32,109 +56,154 @@ impl Question {
         }
     }
 
-    /// The `k` nearest rows in the wanted key range, found by a sealed segment's index. `None` if a
-    /// scan is cheaper or the index failed.
+    /// The `k` nearest rows in the wanted key range, found by a sealed segment's index. There are none
+    /// if a scan is cheaper or the index failed.
     pub(super) fn search_index(
         &self,
         query: &[u8],
         sealed: &SealedView,
         target: Target<'_>,
         buffers: &mut Buffers,
-    ) -> Result<Option<Found>, Stopped> {
+    ) -> Result<Attempt, Stopped> {
         let passing = &target.part.passing;
         if let Some(partial) = &passing.partial {
             return self.search_partial_index(query, sealed, partial, target, buffers);
         }
-        let &mut Buffers { ref mut scratch, competes, .. } = buffers;
-        let taught = self.taught_of(sealed, passing);
-        let (Some(part), Some(built), Some(indexed)) = (
-            sealed.file.rows.vectors(self.column),
-            sealed.shared_index(self.column),
-            self.file_indexed(sealed, &taught),
-        ) else {
-            return Ok(None);
+        let part = sealed.file.rows.vectors(self.column);
+        let Some((part, built)) = part.zip(sealed.shared_index(self.column)) else {
+            return Ok(Attempt::default());
         };
-        let (index, allowed) = (built.index(), passing.rows.as_deref());
+        let index = built.index();
         let known = passing.found.as_ref().and_then(|found| found.known(built));
-        let allowed_count = usize::try_from(passing.count).ok();
-        let row = self.cost_in(sealed);
-        let replan = |wanted| self.choose(&indexed, passing.count, wanted, row);
-        self.widen(indexed.unit(), target, replan, |wanted, effort| {
-            let within = self.keys.most;
-            let search = IndexSearch {
-                allowed,
-                allowed_count,
-                known: known.as_deref(),
-                within,
-                competes,
-                partial_ok: self.takes_partial,
-                ..IndexSearch::new(wanted, effort)
-            };
-            match index.search(&part.vectors, query, &search, scratch, &self.cancel) {
-                Ok(found) => Ok(Some(found)),
-                Err(error) => go_on_without(error, sealed, &index).map(|()| None),
-            }
+        let searched = Searched {
+            index: &index,
+            vectors: &part.vectors,
+            auditor: &built.auditor,
+            allowed: passing.rows.as_ref(),
+            known: known.as_deref(),
+            passing: passing.count,
+        };
+        let replan = |wanted| {
+            let verdicts = built.auditor.verdicts();
+            self.choose(
+                &file_indexed(sealed, built, &verdicts),
+                passing.count,
+                wanted,
+                self.cost_in(sealed),
+            )
+        };
+        self.widen(EffortUnit::of(&index.params()), target, replan, |round| {
+            self.ask(query, &searched, round, buffers)
+                .or_else(|error| go_on_without(error, sealed, &index).map(|()| Attempt::default()))
         })
     }
 
     /// [`search_index`](Self::search_index) for rows that have a partial index.
-    pub(super) fn search_partial_index(
+    fn search_partial_index(
         &self,
         query: &[u8],
         sealed: &SealedView,
         partial: &PartialIndex,
         target: Target<'_>,
-        &mut Buffers { ref mut scratch, competes, .. }: &mut Buffers,
-    ) -> Result<Option<Found>, Stopped> {
+        buffers: &mut Buffers,
+    ) -> Result<Attempt, Stopped> {
         let passing = &target.part.passing;
-        let (asked, mask) =
-            (partial.asked_curve(), partial.mask(passing.rows.as_deref(), passing.count));
-        let indexed = partial.indexed(&asked);
-        let replan = |wanted| self.choose(&indexed, passing.count, wanted, self.cost);
-        self.widen(indexed.unit(), target, replan, |wanted, effort| {
-            let (allowed, within) = (mask.as_ref(), self.keys.most);
-            let allowed_count = mask.as_ref().and(usize::try_from(passing.count).ok());
-            let search = IndexSearch::new(wanted, effort);
-            let partial_ok = self.takes_partial;
-            let search =
-                IndexSearch { allowed, allowed_count, within, competes, partial_ok, ..search };
-            match partial.search(query, &search, scratch, &self.cancel) {
-                Ok(found) => Ok(Some(found)),
-                Err(error) => go_on_without(error, sealed, partial.index()).map(|()| None),
-            }
-        })
+        let mask = partial.mask(passing.rows.as_deref(), passing.count).map(Arc::new);
+        let index = partial.index();
+        let searched = Searched {
+            index,
+            vectors: partial.vectors(),
+            auditor: &partial.auditor,
+            allowed: mask.as_ref(),
+            known: None,
+            passing: passing.count,
+        };
+        let replan = |wanted| {
+            self.choose(
+                &partial.indexed(&partial.auditor.verdicts()),
+                passing.count,
+                wanted,
+                self.cost,
+            )
+        };
+        let mut found = self.widen(EffortUnit::of(&index.params()), target, replan, |round| {
+            self.ask(query, &searched, round, buffers)
+                .or_else(|error| go_on_without(error, sealed, index).map(|()| Attempt::default()))
+        })?;
+        partial.renumber(found.neighbors.as_deref_mut().unwrap_or_default());
+        Ok(found)
     }
 
-    /// The `k` nearest rows in the wanted key range, found by calling `find` with a row count and
-    /// an effort. `None` if it gives no result, or if a plan does not use the index.
+    fn ask(
+        &self,
+        query: &[u8],
+        &Searched { index, vectors, auditor, allowed, known, passing }: &Searched<'_>,
+        round: Round,
+        buffers: &mut Buffers,
+    ) -> Result<Attempt, SearchError> {
+        let search = IndexSearch {
+            allowed: allowed.map(|rows| &**rows),
+            allowed_count: usize::try_from(passing).ok(),
+            known,
+            partial_ok: self.takes_partial,
+            ..IndexSearch::new(round.wanted, round.effort)
+        };
+        let Some(climb) = round.climb else {
+            let search =
+                IndexSearch { within: self.keys.most, competes: buffers.competes, ..search };
+            return Ok(index
+                .search(vectors, query, &search, &mut buffers.scratch, &self.cancel)?
+                .into());
+        };
+        let find: Find<'_> = &|effort, guide: Guide<'_>, scratch| {
+            let search = IndexSearch { k: climb.ladder.group.wanted(), effort, ..search };
+            index.attempt(vectors, query, &search, guide, scratch, &self.cancel)
+        };
+        let gauge = auditor.gauge(vectors);
+        self.climb(
+            climb,
+            &Climbing { query, auditor, gauge, rows: vectors.len(), allowed },
+            find,
+            buffers,
+        )
+    }
+
+    /// The `k` nearest rows in the wanted key range, found by calling `find` for more and more rows.
+    /// There are none if it gives none, or if a plan does not use the index.
     pub(super) fn widen(
         &self,
         unit: EffortUnit,
         target: Target<'_>,
-        replan: impl Fn(usize) -> SearchPlan,
-        mut find: impl FnMut(usize, usize) -> Result<Option<Found>, Stopped>,
-    ) -> Result<Option<Found>, Stopped> {
-        let (mut plan, k) = (target.part.plan, target.k);
+        replan: impl Fn(usize) -> Prediction,
+        mut find: impl FnMut(Round) -> Result<Attempt, Stopped>,
+    ) -> Result<Attempt, Stopped> {
+        let &SegmentPlan { mut plan, mut climb, .. } = target.part;
+        let k = target.k;
         let mut wanted = self.first_k(unit);
         if self.passed_over.is_none() {
             wanted = wanted.min(k);
         }
         let mut work = Work::default();
-        loop {
-            let SearchPlan::Index { effort, .. } = plan else { return Ok(None) };
-            let Some(mut found) = find(wanted, effort)? else { return Ok(None) };
-            let came = found.neighbors.len();
-            let nearer = found.neighbors.partition_point(|found| found.key < self.keys.least);
-            let near = found.neighbors.partition_point(|found| found.key <= self.keys.most);
-            work += found.work;
+        while let SearchPlan::Index { effort } = plan {
+            let attempt = find(Round { wanted, effort, climb })?;
+            work += attempt.work;
+            let Some(mut found) = attempt.neighbors else { break };
+            found.truncate(wanted);
+            let came = found.len();
+            let nearer = found.partition_point(|found| found.key < self.keys.least);
+            let near = found.partition_point(|found| found.key <= self.keys.most);
             if work.is_cut || came < wanted || near < came || near - nearer >= k {
-                found.neighbors.truncate(near.min(nearer + k));
-                found.neighbors.drain(..nearer);
-                found.work = work;
-                return Ok(Some(found));
+                found.truncate(near.min(nearer + k));
+                found.drain(..nearer);
+                return Ok(Attempt { neighbors: Some(found), work });
             }
             wanted = wanted.saturating_mul(GROWTH);
-            plan = replan(wanted);
+            Prediction { plan, climb, .. } = replan(wanted);
         }
+        if target.part.climb.is_some() {
+            let is_coded = self.may_use_codes() && self.is_coded(target.segment);
+            self.note_scan(target.part, if is_coded { Recall::CODED } else { Recall::EXACT });
+        }
+        Ok(Attempt { neighbors: None, work })
     }
 }

@@ -1,14 +1,16 @@
 //! Searches segments in memory by their graph, and scans the rows that the graph lacks.
 
+use super::climbs::Climbing;
 use super::scans::Scan;
-use super::ways::memory_indexed;
 use super::{Question, Target};
 
-use crate::memory::{MemoryView, Retained};
+use crate::auditor::Find;
+use crate::memory::{GrowingGraph, Linked, MemoryView, Retained};
 use crate::scratches::Buffers;
 use crate::sealed::SealedView;
 use crate::view::SegmentView;
-use vicinal_index::{Neighbor, Search as IndexSearch, Work};
+use std::sync::Arc;
+use vicinal_index::{Attempt, Guide, Neighbor, Search as IndexSearch, SearchError, Work};
 use vicinal_planner::{EffortUnit, Unlinked};
 use vicinal_types::{Bitmap, Result, Stopped};
 
@@ -62,45 +64,33 @@ impl Question {
         &self,
         query: &[u8],
         memory: &MemoryView,
-        allowed: Option<&Bitmap>,
+        allowed: Option<&Arc<Bitmap>>,
         target: Target<'_>,
         buffers: &mut Buffers,
     ) -> Result<u64, Stopped> {
-        let &mut Buffers { ref mut scratch, ref mut top, ref mut found, competes, .. } = buffers;
         let mut work = Work::default();
         let mut scanned_from = 0;
         if let Some(graph) = memory.graph(self.column) {
-            let visible = graph.inserted().min(memory.row_count);
-            let passing = || allowed.map_or(memory.row_count.into(), |rows| rows.count() as u64);
-            let replan = |wanted| {
-                let (asked, passing) = (graph.asked_curve(), passing());
-                let indexed = memory_indexed(graph, &asked, self.rows_of(memory, passing));
-                self.choose(&indexed, passing, wanted, self.cost)
-            };
-            let nearest =
-                self.widen(EffortUnit::Candidates, target, replan, |wanted, effort| {
-                    let (partial_ok, search) =
-                        (self.takes_partial, IndexSearch::new(wanted, effort));
-                    let search = IndexSearch { allowed, competes, partial_ok, ..search };
-                    graph.search(memory, visible, query, &search, scratch, &self.cancel).map(Some)
-                })?;
-            if let Some(nearest) = nearest {
-                found.extend_from_slice(&nearest.neighbors);
-                work += nearest.work;
-                scratch.give_back(nearest.neighbors);
+            let linked = Linked { view: memory, visible: graph.inserted().min(memory.row_count) };
+            let attempt = self.search_graph(query, graph, linked, allowed, target, buffers)?;
+            work += attempt.work;
+            if let Some(nearest) = attempt.neighbors {
+                buffers.found.extend_from_slice(&nearest);
+                buffers.scratch.give_back(nearest);
                 if work.is_cut {
                     buffers.work += work;
                     return Err(Stopped::Deadline);
                 }
-                scanned_from = visible;
+                scanned_from = linked.visible;
             }
         }
+        let &mut Buffers { ref mut scratch, ref mut top, ref mut found, competes, .. } = buffers;
         top.reset_among(target.k, self.keys);
         let order = |a, b| name_order(memory, a, b);
         let mut scanned = memory.stretches(self.column, scanned_from..memory.row_count);
         let mut scan = Scan {
             query,
-            allowed,
+            allowed: allowed.map(|rows| &**rows),
             k: target.k,
             order: &order,
             top,
@@ -119,6 +109,53 @@ impl Question {
         outcome.map(|()| work.distances)
     }
 
+    /// The nearest of the rows that a graph has, unless they are to be scanned.
+    fn search_graph(
+        &self,
+        query: &[u8],
+        graph: &GrowingGraph,
+        linked: Linked<'_>,
+        allowed: Option<&Arc<Bitmap>>,
+        target: Target<'_>,
+        buffers: &mut Buffers,
+    ) -> Result<Attempt, Stopped> {
+        let Linked { view: memory, visible } = linked;
+        let GrowingGraph { auditor, gauge, .. } = graph;
+        let replan = |wanted| {
+            let passing = target.part.passing.count;
+            let verdicts = auditor.verdicts();
+            let indexed = graph.indexed(&verdicts, self.rows_of(memory, passing), memory.row_count);
+            self.choose(&indexed, passing, wanted, self.cost)
+        };
+        self.widen(EffortUnit::Candidates, target, replan, |round| {
+            let search = IndexSearch {
+                allowed: allowed.map(|rows| &**rows),
+                partial_ok: self.takes_partial,
+                ..IndexSearch::new(round.wanted, round.effort)
+            };
+            let Some(climb) = round.climb else {
+                let search = IndexSearch { competes: buffers.competes, ..search };
+                return graph.search(
+                    linked,
+                    query,
+                    &search,
+                    Guide::Own,
+                    &mut buffers.scratch,
+                    &self.cancel,
+                );
+            };
+            let find: Find<'_> = &|effort, guide, scratch| {
+                let search = IndexSearch { k: climb.ladder.group.wanted(), effort, ..search };
+                Ok(graph.search(linked, query, &search, guide, scratch, &self.cancel)?)
+            };
+            let climbing = Climbing { query, auditor, gauge, rows: visible, allowed };
+            self.climb(climb, &climbing, find, buffers).map_err(|error| match error {
+                SearchError::Stopped(stopped) => stopped,
+                SearchError::Engine(_) => unreachable!("a growing graph is our own"),
+            })
+        })
+    }
+
     /// [`search_memory`](Self::search_memory) for a sealed segment. The results use the sealed row
     /// numbers.
     pub(crate) fn search_retained(
@@ -128,7 +165,7 @@ impl Question {
         target: Target<'_>,
         buffers: &mut Buffers,
     ) -> Result<u64, Stopped> {
-        let live = retained.live.as_deref();
+        let live = retained.live.as_ref();
         let outcome = self.search_memory(query, &retained.memory, live, target, buffers);
         // Rows that were not sealed were deleted before, so none of them is found.
         buffers.found.retain_mut(|Neighbor { row, .. }| {

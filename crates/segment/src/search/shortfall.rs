@@ -3,7 +3,7 @@
 use super::Question;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use vicinal_planner::Recall;
+use vicinal_planner::{Grounds, Recall};
 use vicinal_types::{Result, Stopped};
 
 /// Shared by the threads of one search. It takes no memory until something is recorded.
@@ -13,6 +13,20 @@ pub struct Shortfall {
     missed: Mutex<BTreeMap<usize, usize>>,
     /// The weakest recall of rounds that asked for more rows than planned. Rank: a leaf.
     weakest: Mutex<Option<Recall>>,
+    /// Rank: a leaf.
+    climbs: Mutex<Option<Climbs>>,
+}
+
+/// Where the climbs of a search have ended, each of one query in one segment.
+#[derive(Clone, Copy, Debug)]
+struct Climbs {
+    /// The sum of their passing rows, and of these times their expected recall.
+    rows: f64,
+    found: f64,
+    /// The weakest recall of those with a bound.
+    weakest: Recall,
+    /// The number of the others.
+    unbounded: u32,
 }
 
 impl Shortfall {
@@ -25,6 +39,35 @@ impl Shortfall {
     pub fn went_farther(&self, recall: Recall) {
         let mut weakest = self.weakest.lock();
         *weakest = Some(weakest.map_or(recall, |weakest| weakest.weaker(recall)));
+    }
+
+    /// Records the recall with which one query has left a segment, in which so many rows pass.
+    pub(super) fn climbed(&self, passing: u64, recall: Recall) {
+        let mut climbs = self.climbs.lock();
+        let climbs = climbs.get_or_insert(Climbs {
+            rows: 0.0,
+            found: 0.0,
+            weakest: Recall::EXACT,
+            unbounded: 0,
+        });
+        climbs.rows += passing as f64;
+        climbs.found += passing as f64 * f64::from(recall.expected);
+        if recall.grounds == Grounds::Assumed {
+            climbs.unbounded = climbs.unbounded.saturating_add(1);
+        } else {
+            climbs.weakest = climbs.weakest.weaker(recall);
+        }
+    }
+
+    /// The mean recall of so many queries in the segments where they climb, once they have. A query
+    /// without a bound counts as 0 in the bound.
+    pub fn of_climbs(&self, queries: usize) -> Option<Recall> {
+        let Climbs { rows, found, weakest, unbounded } = (*self.climbs.lock())?;
+        #[expect(clippy::cast_possible_truncation, reason = "between 0 and 1")]
+        let expected = (found / rows) as f32;
+        let bounded = (1.0 - unbounded as f32 / queries as f32).max(0.0);
+        let grounds = if unbounded > 0 { Grounds::Assumed } else { weakest.grounds };
+        Some(Recall { expected, at_least: weakest.at_least * bounded, grounds })
     }
 
     /// The planned recall, lowered to that of the weakest round.

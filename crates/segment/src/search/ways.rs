@@ -2,34 +2,18 @@
 
 use super::{Question, SegmentPlan};
 use crate::filters::Passing;
-use crate::memory::GrowingGraph;
 use crate::pack::FarColumns;
-use crate::recalls::{AskedCurve, Recalls};
-use crate::sealed::{AlikeSearches, BuiltIndex, LearnedCurves, Likeness, PartialIndex, SealedView};
+use crate::sealed::{BuiltIndex, PartialIndex, SealedView};
 use crate::view::SegmentView;
-use arc_swap::Guard;
-use std::sync::Arc;
-use vicinal_index::{FarLists, KeyRange};
+use vicinal_index::FarLists;
 use vicinal_planner::{
     Calibration, Candidates, DiskReads, EffortUnit, FarForecast, FarListFacts, FarSegment, Indexed,
-    RowCost, SearchPlan, Segment, Way, partial_index_after, plan_search,
+    Prediction, RowCost, Segment, Verdicts, Way, partial_index_after, plan_search,
 };
 use vicinal_types::{Density, Effort, Result};
 
 /// A recall that any graph promises, given enough effort.
 const RECALL_EASY: f32 = 0.98;
-
-/// Searches are learned from if so many rows pass for each neighbour. Otherwise a scan is near.
-const ROWS_PER_NEIGHBOR: u64 = 32;
-
-/// The recall learned from users' queries on a segment's index.
-pub(super) struct Taught {
-    curves: LearnedCurves,
-    /// The recall learned from searches with the current filter.
-    filtered: AskedCurve,
-    /// The recall learned from searches that are like this one.
-    alike: AskedCurve,
-}
 
 impl Question {
     /// The rows of a segment that may be found, and their partial index, if any.
@@ -49,36 +33,17 @@ impl Question {
             passing.partial =
                 partial.filter(|partial| self.is_promised(partial, segment, passing.count));
         }
-        if let (SegmentView::Sealed(sealed), None) = (segment, &passing.partial) {
-            passing.alike = self.alike(sealed, passing.count);
-        }
         Ok(passing)
-    }
-
-    /// The searches of a segment's graph that are like this one. None for the search that its first
-    /// curve is for, and for a repeated filter: those learn by themselves.
-    fn alike(&self, sealed: &SealedView, passing: u64) -> Option<Arc<AlikeSearches>> {
-        let is_plain = self.keys == KeyRange::ALL && self.passed_over.is_none();
-        let are_many = passing >= (ROWS_PER_NEIGHBOR * self.k as u64).max(Recalls::ROWS_MIN.into());
-        if !is_plain || !are_many || !matches!(self.effort, Effort::MinRecall(_)) {
-            return None;
-        }
-        let (built, k) = (sealed.index(self.column)?, u32::try_from(self.k).ok()?);
-        let measured = built.measured().filter(|_| !built.is_interim)?;
-        let filter = match self.filter.as_ref().filter(|_| passing < sealed.live_count()) {
-            Some(filter) => Some((filter.form_if_new()?, (sealed.live_count() / passing).ilog2())),
-            None if k == measured.k => return None,
-            None => None,
-        };
-        let is_graph = EffortUnit::of(&built.index().params()) == EffortUnit::Candidates;
-        built.alike.of(is_graph.then_some(Likeness { k, filter })?)
     }
 
     /// Every way through a segment, given the rows that pass.
     pub fn candidates(&self, segment: &SegmentView, passing: &Passing) -> Candidates {
         if let Some(partial) = &passing.partial {
-            let asked = partial.asked_curve();
-            return self.partial_ways(segment, passing.count, partial.indexed(&asked));
+            return self.partial_ways(
+                segment,
+                passing.count,
+                partial.indexed(&partial.auditor.verdicts()),
+            );
         }
         let first_k = || self.first_k(EffortUnit::Lists(0));
         if let Some(ways) = segment.far().and_then(|far| {
@@ -88,20 +53,24 @@ impl Question {
         }) {
             return ways;
         }
-        let (taught, asked);
+        let verdicts;
         let graph = self.memory_of(segment).and_then(|memory| memory.graph(self.column));
         // A graph also has the rows that a tenant's view masks.
         let masked = self.memory_of(segment).and_then(|memory| memory.masked).unwrap_or(0);
         let rows = segment.live_count() + masked;
         let index = match (graph, segment) {
             (Some(graph), _) => {
-                asked = graph.asked_curve();
-                Some(memory_indexed(graph, &asked, rows))
+                verdicts = graph.auditor.verdicts();
+                let all = self.memory_of(segment).map_or(0, |memory| memory.row_count);
+                Some(graph.indexed(&verdicts, rows, all))
             }
-            (None, SegmentView::Sealed(sealed)) => {
-                taught = self.taught_of(sealed, passing);
-                self.file_indexed(sealed, &taught)
-            }
+            (None, SegmentView::Sealed(sealed)) => match sealed.index(self.column) {
+                Some(built) => {
+                    verdicts = built.auditor.verdicts();
+                    Some(file_indexed(sealed, built, &verdicts))
+                }
+                None => None,
+            },
             (None, SegmentView::Memory(_)) => None,
         };
         let k = index.as_ref().map_or(self.k, |index| self.first_k(index.unit()));
@@ -157,8 +126,8 @@ impl Question {
         if !matches!(self.effort, Effort::MinRecall(recall) if recall > RECALL_EASY) {
             return true;
         }
-        let asked = partial.asked_curve();
-        let ways = self.partial_ways(segment, passing, partial.indexed(&asked));
+        let ways =
+            self.partial_ways(segment, passing, partial.indexed(&partial.auditor.verdicts()));
         ways.all().iter().any(|way| way.way == Way::PartialIndex && way.predicted.is_some())
     }
 
@@ -178,14 +147,12 @@ impl Question {
 
     /// Whether a partial index pays off, after searches have taken `spent` in total.
     pub fn pays_partial_index(&self, sealed: &SealedView, part: &SegmentPlan, spent: u64) -> bool {
-        let taught = self.taught_of(sealed, &part.passing);
         // Only a graph can pass on its knowledge of these rows to a partial index.
         let is_graph =
             |built: &&BuiltIndex| !built.is_interim && built.index().params().has_records();
-        let indexed = sealed.index(self.column).filter(is_graph);
-        let Some(indexed) = indexed.and_then(|_| self.file_indexed(sealed, &taught)) else {
-            return false;
-        };
+        let Some(built) = sealed.index(self.column).filter(is_graph) else { return false };
+        let verdicts = built.auditor.verdicts();
+        let indexed = file_indexed(sealed, built, &verdicts);
         let (asked, index) = ((self.effort, self.k), (&indexed, part.passing.count));
         let after = partial_index_after(asked, part.nanos, index, (self.vector, self.cost));
         after.is_some_and(|after| spent >= after)
@@ -230,63 +197,29 @@ impl Question {
         passing: u64,
         k: usize,
         row: RowCost,
-    ) -> SearchPlan {
+    ) -> Prediction {
         let (rows, index) = (indexed.rows, Some(*indexed));
         let passing = Density::strewn(passing, rows);
         let found = self.ways(k, Segment { rows, passing, index, row, is_coded: false }).best();
-        self.shortfall.went_farther(found.recall);
-        found.plan
-    }
-
-    /// Describes a sealed segment's index for the planner.
-    pub(super) fn file_indexed<'a>(
-        &self,
-        sealed: &'a SealedView,
-        taught: &'a Taught,
-    ) -> Option<Indexed<'a>> {
-        let built = sealed.index(self.column)?;
-        let learned = taught.curves.as_ref().and_then(|learned| learned.as_deref());
-        let curves = learned.unwrap_or(&built.curves);
-        let calibration = curves.first().map(Calibration::of);
-        let (rows, params) = (sealed.live_count(), built.index().params());
-        let (has_codes, has_lists) = (params.has_records(), built.index().has_lists());
-        let filtered = taught.filtered.as_deref().map(Calibration::of);
-        let alike = taught.alike.as_deref().map(Calibration::of);
-        Some(Indexed { rows, params, has_codes, has_lists, calibration, curves, filtered, alike })
-    }
-
-    /// The recall learned from users' queries on a segment's index, for these passing rows.
-    pub(super) fn taught_of(&self, sealed: &SealedView, passing: &Passing) -> Taught {
-        let built = sealed.index(self.column);
-        let filtered = passing.found.as_ref().zip(built);
-        let filtered =
-            filtered.map(|(found, built)| found.curve(self.column, built.index().params()));
-        Taught {
-            curves: built.map(BuiltIndex::learned_curves),
-            filtered: filtered.unwrap_or_else(|| Guard::from_inner(None)),
-            alike: passing
-                .alike
-                .as_ref()
-                .map_or_else(|| Guard::from_inner(None), |of| of.recalls.curve()),
+        if found.climb.is_none() {
+            self.shortfall.went_farther(found.recall);
         }
+        found
     }
 }
 
-/// Describes the graph of a segment in memory for the planner. `rows` is the number of live rows.
-pub(super) fn memory_indexed<'a>(
-    graph: &GrowingGraph,
-    asked: &'a AskedCurve,
-    rows: u64,
+/// Describes a sealed segment's index for the planner.
+pub(super) fn file_indexed<'a>(
+    sealed: &SealedView,
+    built: &'a BuiltIndex,
+    verdicts: &'a Verdicts,
 ) -> Indexed<'a> {
-    let (params, calibration) = (graph.params(), graph.calibration(asked));
+    let index = built.index();
     Indexed {
-        rows,
-        params,
-        has_codes: false,
-        has_lists: false,
-        calibration,
-        curves: &[],
-        filtered: None,
-        alike: None,
+        deleted: sealed.deleted_count.into(),
+        has_lists: index.has_lists(),
+        calibration: built.curves.first().map(Calibration::of),
+        verdicts: Some(verdicts),
+        ..Indexed::new(index.params(), sealed.live_count())
     }
 }

@@ -17,6 +17,7 @@ mod sessions;
 mod streams;
 mod tenants;
 mod tls;
+mod traces;
 mod withdrawn;
 
 use crate::json::Web;

@@ -78,7 +78,7 @@ impl Site {
             aliases: everything,
             everything,
         };
-        wanted.snapshot = self.snapshots.latest(&wanted).await?;
+        self.snapshots.resolve_latest(&mut wanted, &|_| true).await?;
         Ok(self.snapshots.restore(wanted, job()).await?.iter().map(|it| it.was_there).collect())
     }
 }
@@ -100,7 +100,8 @@ async fn two_weeks(bug: Option<Bug>) -> Option<Vec<u64>> {
     let (directory, clock) = (tempfile::tempdir().unwrap(), Arc::default());
     let [store, away] = ["store", "away"].map(|name| directory.path().join(name));
     let [mut site, other] = [1, 2].map(|number| Site::new(number, &store, &clock, bug));
-    [&site, &other].iter().for_each(|it| it.add("docs"));
+    site.add("docs");
+    other.add("notes");
     other.tend().await.unwrap();
     let ([url, label], databases) = (Default::default(), vec![String::new()]);
     let manual =

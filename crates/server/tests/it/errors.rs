@@ -76,3 +76,16 @@ async fn a_refusal_for_good_has_fields_and_no_time_to_retry() {
         assert_eq!((body.get("retry_after_ms"), refusal.header("retry-after")), (None, None));
     }
 }
+
+#[tokio::test]
+async fn a_read_that_misses_its_deadline_is_not_in_doubt_90() {
+    let server = TestServer::start_with(|_| ()).await;
+    server.create("docs").await;
+    let late = server.web().with("grpc-timeout", "1n");
+    for verb in ["docs/count", "docs/scroll"] {
+        let refusal = late.ask(verb, json!({})).await;
+        let body = vicinal_types::parse_json(&refusal.bytes).expect("JSON");
+        assert_eq!(body["code"], "deadline_exceeded", "{body}");
+        assert_eq!(body["may_be_applied"], false, "{body}");
+    }
+}

@@ -1,9 +1,10 @@
-//! Sets every pair of a search's limits to their maxima, and holds the bytes that the allocator has handed out
-//! against the server's memory limit.
+//! Sets every pair of limits of a search or an aggregation to their maxima, and holds the bytes that the allocator
+//! has handed out against the server's memory limit.
 //!
 //! jemalloc counts for the whole process. So the test starts itself again, alone and under `ulimit -d`.
 
 mod fields;
+mod groups;
 mod shape;
 
 use crate::serving::TestServer;
@@ -63,6 +64,7 @@ fn no_pair_of_limits_takes_more_than_the_memory_limit_90() {
         let server =
             TestServer::start_with(|config| config.memory.limit_bytes = LIMIT_BYTES as u64).await;
         shape::fill(&server.web()).await;
+        groups::fill(&server.web()).await;
         server
     });
     let mut findings = Vec::new();
@@ -73,6 +75,15 @@ fn no_pair_of_limits_takes_more_than_the_memory_limit_90() {
         {
             let patience = Duration::from_millis(patience_ms);
             findings.extend(finding(server.running.http_addr(), [first, second], patience));
+        }
+    }
+    if only.is_empty() || only == groups::NAME {
+        let patience = Duration::from_millis(patience_ms);
+        for groups::Case { name, request } in groups::cases() {
+            let cost = told_cost(server.running.http_addr(), &name, &request, patience);
+            let is_beyond_limit = cost.status == 400 && cost.answer.contains("than the limit of");
+            let is_orderly = is_beyond_limit || matches!(cost.status, 0 | 200 | 429);
+            findings.extend((!is_orderly || cost.peak_bytes > LIMIT_BYTES).then_some(name));
         }
     }
     assert_eq!(findings, [""; 0]);
@@ -89,12 +100,7 @@ fn finding(address: SocketAddr, pair: [&Maximum; 2], mut patience: Duration) -> 
     } else if shape.is_batch() {
         patience += BATCH_PATIENCE;
     }
-    // If the process ends, this is its last line.
-    let say = |text: &str| std::io::stderr().write_all(text.as_bytes()).expect("somebody reads it");
-    say(&format!("{name}: "));
-    let Cost { status, answer, peak_bytes, cpu_time } = cost(address, &shape.request(), patience);
-    let said = if status == 200 { "" } else { answer.trim() };
-    say(&format!("{status}, {} MiB, {cpu_time:?} {said:.160}\n", peak_bytes >> 20));
+    let Cost { status, peak_bytes, .. } = told_cost(address, &name, &shape.request(), patience);
     let is_orderly = match status {
         429 => true,
         _ if is_too_large => false,
@@ -103,6 +109,21 @@ fn finding(address: SocketAddr, pair: [&Maximum; 2], mut patience: Duration) -> 
         _ => matches!(status, 0 | 200),
     };
     (!is_orderly || peak_bytes > LIMIT_BYTES).then_some(name)
+}
+
+/// Like [`cost`], and prints it. If the process ends, the name is its last line.
+fn told_cost(address: SocketAddr, name: &str, request: &str, patience: Duration) -> Cost {
+    let say = |text: &str| std::io::stderr().write_all(text.as_bytes()).expect("somebody reads it");
+    say(&format!("{name}: "));
+    let cost = cost(address, request, patience);
+    let said = if cost.status == 200 { "" } else { cost.answer.trim() };
+    say(&format!(
+        "{}, {} MiB, {:?} {said:.160}\n",
+        cost.status,
+        cost.peak_bytes >> 20,
+        cost.cpu_time
+    ));
+    cost
 }
 
 /// Sends a request, and then a small search that waits for what is left of its work.

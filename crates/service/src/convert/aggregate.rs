@@ -97,6 +97,19 @@ pub(crate) fn aggregated_in(answer: v1::AggregateResponse) -> Result<Aggregated>
     Ok(Aggregated { rows: answer.rows, group_count: answer.group_count, groups })
 }
 
+/// The memory of the groups in a message.
+pub(crate) fn aggregated_bytes(answer: &v1::AggregateResponse) -> usize {
+    use v1::value::Kind;
+    let inner = |value: &v1::Value| match &value.kind {
+        Some(Kind::StringValue(text)) => text.len(),
+        Some(Kind::ListValue(list)) => list.values.capacity() * size_of::<v1::Value>(),
+        Some(Kind::BoolValue(_) | Kind::IntValue(_) | Kind::DoubleValue(_)) | None => 0,
+    };
+    let values = answer.groups.iter().flat_map(|group| group.keys.iter().chain(&group.values));
+    size_of_val(&answer.groups[..])
+        + values.map(|value| size_of_val(value) + inner(value)).sum::<usize>()
+}
+
 fn group_out(group: Group) -> v1::Group {
     let Group { keys, rows, values } = group;
     let value =

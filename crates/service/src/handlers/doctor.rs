@@ -137,6 +137,8 @@ impl Service {
             evidence.node.unsaved_s = Some(backups.age_s);
             evidence.node.backup_interval_s = backups.interval_s;
             evidence.node.backup_failure = backups.failure;
+            evidence.node.has_backups_beside_data = backups.is_beside_data;
+            evidence.node.held_backups = backups.held;
         } else if evidence.collections.iter().any(|signs| signs.rows > 0) {
             evidence.node.unsaved_s = self.unsaved_s().await;
         }

@@ -3,6 +3,7 @@
 use super::Service;
 use super::models::has_texts;
 use crate::convert::{self, Found, Inquiry};
+use crate::local::concealment::{self, has_history};
 use crate::route::Read;
 use prost::Message;
 use vicinal_api::v1;
@@ -40,7 +41,15 @@ impl Service {
         call: &Call,
         request: v1::ExplainRequest,
     ) -> Result<v1::ExplainResponse> {
-        self.local.fits(self.inquire(call, Inquiry::of_explain(request)?).await?.into_plan())
+        let inquiry = Inquiry::of_explain(request)?;
+        let names_values = inquiry.has_trees() || inquiry.batch.filter.is_some();
+        let mut plan = self.inquire(call, inquiry).await?.into_plan();
+        // This comes after the merge, so it also covers the parts of nodes with earlier releases.
+        let collection = call.record().collection.get();
+        if names_values && !collection.is_some_and(|collection| has_history(call, collection)) {
+            concealment::ended_work(&mut plan);
+        }
+        self.local.fits(plan)
     }
 
     /// Refuses hits that are too large for a message, and notes their size.

@@ -3,7 +3,9 @@
 use super::Service;
 use vicinal_access::{Object, Right};
 use vicinal_gate::Call;
-use vicinal_snapshots::{Create, Extent, LATEST, Listed, Manifest, ManifestCollection, Restore};
+use vicinal_snapshots::{
+    Create, Extent, Gap, LATEST, Listed, Manifest, ManifestCollection, Restore,
+};
 use vicinal_types::{Error, ErrorKind, Result};
 
 /// No database can have this name.
@@ -88,34 +90,43 @@ impl Service {
     }
 
     /// One collection needs manage on its old and new names. A whole snapshot needs admin on the
-    /// old and new databases. This also replaces `latest` by an id.
-    pub(super) async fn check_restore(&self, call: &Call, wanted: &mut Restore) -> Result<()> {
+    /// old and new databases. This also replaces `latest` by an id, and returns the restore's warnings.
+    pub(super) async fn check_restore(
+        &self,
+        call: &Call,
+        wanted: &mut Restore,
+    ) -> Result<Vec<String>> {
         self.check_store(call, &wanted.store)?;
         if wanted.everything {
             call.require_right(Right::Admin, Object::Everything)?;
         }
         if wanted.snapshot == LATEST {
-            let found = self.snapshots.latest(wanted).await;
-            if found.as_ref().is_err_and(|error| error.kind() != ErrorKind::Unavailable) {
-                // The error tells whether snapshots have this name.
+            let may_see = |stored: &ManifestCollection| call.may(object(stored));
+            let found = self.snapshots.resolve_latest(wanted, &may_see).await;
+            if found.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+                // There may be one that the caller has no right to.
                 call.require(Object::Everything)?;
             }
-            wanted.snapshot = found?;
+            found?;
         }
         call.note("snapshot", &wanted.snapshot);
-        let mut chosen =
-            self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?.collections;
+        let manifest = self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?;
+        let warnings = wanted.warnings(&manifest);
+        if wanted.collection.is_none() {
+            manifest.gaps().iter().try_for_each(|gap| call.require(gap_object(gap)))?;
+        }
+        let mut chosen = manifest.collections;
         chosen.retain(|stored| wanted.means(stored));
         call.add_details(chosen.iter().map(|stored| {
             let (database, name) = wanted.names(&stored.collection);
             format!("{} into {}", object(stored), Object::Collection(&database, &name))
         }));
         if call.has(Right::Admin, Object::Everything) {
-            return Ok(());
+            return Ok(warnings);
         }
         if chosen.is_empty() {
             // The error of the restore would list the snapshot's collections.
-            return call.require(Object::Everything);
+            call.require(Object::Everything)?;
         }
         for stored in &chosen {
             let database = wanted.to.database.as_ref().unwrap_or(&stored.collection.database);
@@ -130,7 +141,7 @@ impl Service {
                 stored.collection.aliases.iter().filter(|_| wanted.aliases).chain([name]);
             names.try_for_each(|name| call.require(Object::Collection(database, name)))?;
         }
-        Ok(())
+        Ok(warnings)
     }
 }
 
@@ -139,6 +150,7 @@ pub(super) fn is_listed(call: &Call, listed: &Listed) -> bool {
     match listed {
         Listed::Whole(manifest) => {
             manifest.collections.iter().all(|stored| call.may(object(stored)))
+                && manifest.gaps().iter().all(|gap| call.may(gap_object(gap)))
         }
         Listed::Damaged(..) => call.may(Object::Everything),
     }
@@ -152,4 +164,8 @@ pub(super) fn note_collections(call: &Call, manifest: &Manifest) {
 
 fn object(stored: &ManifestCollection) -> Object<'_> {
     Object::Collection(&stored.collection.database, &stored.collection.spec.name)
+}
+
+fn gap_object(gap: &Gap) -> Object<'_> {
+    Object::Collection(&gap.database, &gap.collection)
 }

@@ -162,7 +162,7 @@ impl Service {
     ) -> Result<Answers<v1::RestoreSnapshotResponse>> {
         let (has_access, mut wanted) = (request.access, convert::restore_snapshot_in(request)?);
         let asked = wanted.snapshot.clone();
-        self.check_restore(call, &mut wanted).await?;
+        let warnings = self.check_restore(call, &mut wanted).await?;
         let saved =
             if has_access { Some(self.saved_access(call, &wanted, &asked).await?) } else { None };
         let (snapshot, caller) = (wanted.snapshot.clone(), call.clone());
@@ -175,7 +175,7 @@ impl Service {
                 }
                 None => None,
             };
-            let restored = Some(v1::RestoredSnapshot { collections, snapshot, access });
+            let restored = Some(v1::RestoredSnapshot { collections, snapshot, access, warnings });
             Ok(v1::RestoreSnapshotResponse { restored, progress: None })
         };
         Ok(self.watch(call, work, |progress| v1::RestoreSnapshotResponse {
@@ -244,7 +244,7 @@ impl Service {
             into_collection: request.into_collection,
             ..Default::default()
         })?;
-        self.check_restore(call, &mut wanted).await?;
+        let warnings = self.check_restore(call, &mut wanted).await?;
         let snapshot = wanted.snapshot.clone();
         let key = request.key;
         let caller = call.clone();
@@ -253,7 +253,8 @@ impl Service {
             let RestoredTenant { database, collection, rows, left_out } =
                 service.snapshots.restore_tenant(wanted, key, job).await?;
             caller.note_rows(rows);
-            let restored = v1::RestoredTenant { snapshot, database, collection, rows, left_out };
+            let restored =
+                v1::RestoredTenant { snapshot, database, collection, rows, left_out, warnings };
             Ok(v1::RestoreTenantResponse { restored: Some(restored), progress: None })
         };
         Ok(self.watch(call, work, |progress| v1::RestoreTenantResponse {

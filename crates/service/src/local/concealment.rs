@@ -1,7 +1,19 @@
 //! Removes figures about hidden rows from the answers to a caller with a row rule, or without the history.
 
 use crate::convert::Found;
+use vicinal_access::Object;
 use vicinal_api::v1;
+use vicinal_engine::Collection;
+use vicinal_gate::Call;
+
+/// The kinds of stages that are priced by the number of the live rows that pass. Others may be priced
+/// by the lists of an index, which keep deleted rows.
+const PRICED_BY_LIVE_ROWS: [&str; 2] = ["nearest", "multi"];
+
+/// Whether the caller may read the collection's rows that were replaced or deleted.
+pub(crate) fn has_history(call: &Call, collection: &Collection) -> bool {
+    call.principal().has_history(Object::Collection(&collection.database, &collection.spec.name))
+}
 
 /// Keeps the declaration. Segments would show counts, histograms and common values of all rows.
 pub(super) fn description(
@@ -33,6 +45,34 @@ pub(super) fn ended_values(answer: &mut v1::DescribeCollectionResponse) {
         index.spread = None;
         if is_json(&index.column) {
             index.reason = "its paths are left out, since some may be of deleted rows".to_owned();
+        }
+    }
+}
+
+/// Leaves out of a plan what would tell whether an ended row had a word or a value of the request.
+///
+/// A choice tells as much as a figure, since a caller can move a search to the edge of that choice.
+pub(crate) fn ended_work(answer: &mut v1::ExplainResponse) {
+    answer.predicted_latency_us = 0.0;
+    answer.predicted_filter_us = 0.0;
+    // It is that of the node with the highest prediction.
+    answer.predicted_network_us = 0.0;
+    answer.nodes.iter_mut().for_each(|node| node.predicted_latency_us = 0.0);
+    answer.set_placement(v1::Placement::Unspecified);
+    answer.threads = 0;
+    for segment in &mut answer.segments {
+        // A result is kept at once if it was predicted to be slow.
+        segment.filter_remembered = false;
+        segment.analysis.iter_mut().for_each(|analysis| analysis.thread.clear());
+    }
+    for stage in &mut answer.stages {
+        if PRICED_BY_LIVE_ROWS.contains(&stage.kind.as_str()) {
+            continue;
+        }
+        stage.predicted_us = 0.0;
+        for plan in &mut stage.segments {
+            let v1::StageSegment { shard, segment, rows, passing_rows, .. } = *plan;
+            *plan = v1::StageSegment { shard, segment, rows, passing_rows, ..Default::default() };
         }
     }
 }

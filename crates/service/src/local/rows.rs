@@ -1,8 +1,8 @@
 //! Reading rows back, describing and flushing them.
 
-use super::{Local, concealment, missing_rows};
+use super::concealment::{self, has_history};
+use super::{Local, missing_rows};
 use crate::convert;
-use vicinal_access::Object;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Count, Engine, FeedVersions, Get, TenantPage};
 use vicinal_gate::{Call, CancelOnDrop};
@@ -185,8 +185,4 @@ impl Local {
     ) -> Result<v1::CollectionStats> {
         collection.stats().map(convert::collection_stats_out)
     }
-}
-
-fn has_history(call: &Call, collection: &CollectionHandle) -> bool {
-    call.principal().has_history(Object::Collection(&collection.database, &collection.spec.name))
 }

@@ -23,7 +23,7 @@ use columns::Block;
 use std::collections::HashMap;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, FeedCursor, MergedPage};
-use vicinal_types::{Error, Result};
+use vicinal_types::{Cancel, Error, Result};
 
 /// Reads rows by id. Every part gets all ids, and finds those of its own shards.
 pub(crate) fn get(
@@ -101,11 +101,14 @@ pub(crate) fn aggregate(
     collection: &CollectionHandle,
     request: v1::AggregateRequest,
     answers: Vec<v1::AggregateResponse>,
+    cancel: &Cancel,
 ) -> Result<v1::AggregateResponse> {
     let aggregate = convert::aggregate_in(request)?;
     let missing_rows = lines(answers.iter().map(|part| &part.missing_rows));
-    let parts = answers.into_iter().map(convert::aggregated_in).collect::<Result<_>>()?;
-    let merged = convert::aggregated_out(aggregate.merge(collection, parts)?);
+    let memory = collection.search_memory(cancel.clone());
+    let part = |answer| memory.check_time().and_then(|()| convert::aggregated_in(answer));
+    let parts = answers.into_iter().map(part).collect::<Result<Vec<_>>>()?;
+    let merged = convert::aggregated_out(aggregate.merge(collection, &parts, &memory)?);
     Ok(v1::AggregateResponse { missing_rows, ..merged })
 }
 

@@ -44,6 +44,11 @@ pub(crate) trait Read: Clone + Send + Sync + 'static {
 
     /// The parts of an answer that routing fills in.
     fn fields(answer: &mut Self::Answer) -> Fields<'_>;
+
+    /// The memory of a part's answer that is charged as soon as it arrives, while others are awaited.
+    fn part_bytes(_: &Self::Answer) -> usize {
+        0
+    }
 }
 
 /// RPCs of one kind are routed alike.

@@ -179,6 +179,9 @@ impl<'a> Reading<'a> {
             if goes_on && !attempts.are_over() {
                 attempts.wait().await?;
             }
+            if attempts.are_large() {
+                self.job.call.step_aside().await;
+            }
             if !goes_on || attempts.are_over() {
                 return Ok(attempts.into_answers());
             }

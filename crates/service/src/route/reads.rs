@@ -3,8 +3,9 @@
 use super::forward::{self, unary};
 use super::merge;
 use super::read::{Ask, Fields, Kind, Line, Read, Routing, RowFields, Sent};
-use crate::convert::{Found, Inquiry};
+use crate::convert::{self, Found, Inquiry};
 use crate::local::{Boxed, Flow, ListedRows, Local, StatsOf};
+use prost::Message as _;
 use std::sync::Arc;
 use tonic::Request;
 use vicinal_api::v1;
@@ -142,11 +143,56 @@ read! {
     fields: |answer| Fields::Rows(row_fields!(answer)),
 }
 
-read! {
-    v1::AggregateRequest => v1::AggregateResponse, here: aggregate, merge: merge::aggregate,
-    send: |line, request| unary(line, "/vicinal.v1.Rows/Aggregate", request),
-    routing: |request| routing!(request, Rows, options: request.options.as_ref(), filter: request.filter.as_ref()),
-    fields: |answer| Fields::Rows(row_fields!(answer)),
+impl Read for v1::AggregateRequest {
+    type Answer = v1::AggregateResponse;
+
+    fn routing(&self) -> Routing<'_> {
+        routing!(self, Rows, options: self.options.as_ref(), filter: self.filter.as_ref())
+    }
+
+    fn here<'a>(
+        self,
+        local: &'a Arc<Local>,
+        call: &'a Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+    ) -> Boxed<'a, Result<Self::Answer>> {
+        Box::pin(async move {
+            let answer = local.aggregate(call, cancel, collection.clone(), self).await?;
+            // Values take many times their encoded size, also while they wait for a thread aside.
+            let waiting = collection.search_memory(Cancel::never());
+            waiting.take(convert::aggregated_bytes(&answer))?;
+            call.keep(collection.reserve_groups(answer.encoded_len())?).await;
+            Ok(answer)
+        })
+    }
+
+    fn send(request: Request<Self>, line: Line) -> Sent<Self::Answer> {
+        Box::pin(unary(line, "/vicinal.v1.Rows/Aggregate", request))
+    }
+
+    fn merge<'a>(
+        self,
+        collection: &'a CollectionHandle,
+        ask: &'a Ask<'a, Self>,
+        cancel: &'a Cancel,
+    ) -> Boxed<'a, Result<Self::Answer>> {
+        Box::pin(async move {
+            let answers = ask(self.clone()).await?;
+            // A partial answer may be merged only when its time is over. The budget still bounds that.
+            let partial_ok = convert::partial_ok_in(self.options.as_ref());
+            let cancel = if partial_ok { Cancel::never() } else { cancel.clone() };
+            merge::aggregate(collection, self, answers, &cancel)
+        })
+    }
+
+    fn fields(answer: &mut Self::Answer) -> Fields<'_> {
+        Fields::Rows(row_fields!(answer))
+    }
+
+    fn part_bytes(answer: &Self::Answer) -> usize {
+        convert::aggregated_bytes(answer)
+    }
 }
 
 read! {

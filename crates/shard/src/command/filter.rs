@@ -6,7 +6,7 @@ use super::{Header, NeededLevel};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use vicinal_filter::{Expression, Grammar, RowFilter, Value};
+use vicinal_filter::{Expression, Filter, Grammar, RowFilter, Value};
 use vicinal_segment::CompiledFilter;
 use vicinal_types::{Column, ColumnId, ElementType, Error, Result, Schema};
 
@@ -83,8 +83,9 @@ pub(super) fn filter_part(
     kind: PartKind,
     filter: &RowFilter,
 ) -> Result<Part> {
+    let now = i64::try_from(header.time.wall_micros).unwrap_or(i64::MAX);
     // A replay may have another analyser.
-    if CompiledFilter::new(schema, filter, header.time.wall_micros)?.tests_words() {
+    if !Filter::new(&filter.expression, schema, &filter.parameters, now)?.words().is_empty() {
         return Err(Error::invalid(
             "the filter of a write cannot test words; scroll with this filter, and write by id",
         ));
@@ -103,7 +104,7 @@ pub(super) fn filter_part(
         is_extended: filter.expression.is_extended(&filter.parameters),
         has_second_extension: filter.expression.has_second_extension(),
         text: filter.expression.text().to_owned(),
-        parameters: filter.parameters.clone().into_iter().collect(),
+        parameters: filter.parameters.to_map(),
         columns: schema.columns().iter().filter(is_named).cloned().collect(),
     };
     let bytes = serde_json::to_vec(&body)

@@ -143,6 +143,11 @@ impl Base {
         failed_at.is_some_and(|at| self.clock.now().saturating_duration_since(at) < RETRY_PAUSE)
     }
 
+    /// Whether work that can wait should leave the CPU to writes.
+    pub(crate) fn is_held_back(&self) -> bool {
+        self.background.upgrade().is_some_and(|all| all.rush.holds_back(self.clock.now()))
+    }
+
     /// Runs a job on a worker for transfers, or drops it if there is no room. Says which.
     pub(crate) fn on_worker(&self, job: impl FnOnce() + Send + 'static) -> bool {
         self.background.upgrade().is_some_and(|all| all.transfers().submit(job).is_ok())

@@ -2,7 +2,7 @@
 
 use super::Shard;
 use super::files::{Body, FileKind, SegmentEntry, is_damage};
-use crate::checks::Pace;
+use crate::checks::{Pace, Suspect};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -67,6 +67,11 @@ impl Shard {
                 continue;
             };
             note(problem);
+            checks.suspect(Suspect {
+                collection: self.collection(),
+                file: file.path.file_name().expect("it is a file").to_string_lossy().into_owned(),
+                checked: Some(self.group),
+            });
             // The replica may have given up.
             if self.base.cancel.check().is_err() {
                 break;
@@ -77,6 +82,19 @@ impl Shard {
         }
         metrics::counter!("vicinal_verified_bytes_total").increment(verified.bytes);
         Ok(Verified { problems, ..verified })
+    }
+
+    /// Like [`verify`](Self::verify) and with its errors, for one file, if the shard has it.
+    pub fn verify_suspect(&self, name: &str) -> Result<()> {
+        let all = self.files.manifest(|body| self.named(body));
+        let Some(file) = all.iter().find(|file| file.path.ends_with(name)) else { return Ok(()) };
+        let background = self.base.background.upgrade().ok_or(Stopped::Cancelled)?;
+        let clock = &*self.base.clock;
+        let mut pace = background.checks().begin(clock, [&self.base.cancel; 2]);
+        if let Some(problem) = self.verify_file(file, &mut pace, &mut Verified::default())? {
+            background.checks().note(self.group, &problem, clock.now());
+        }
+        Ok(())
     }
 
     /// Fails if the folder may no longer be this shard's, as after a drop or a seed.

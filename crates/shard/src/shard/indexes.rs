@@ -2,10 +2,10 @@
 
 mod build;
 mod choice;
-mod curves;
 mod growing_graphs;
 mod interim_codes;
 mod interim_lists;
+mod measuring;
 mod multi;
 mod offers;
 mod origin;
@@ -23,7 +23,6 @@ pub(crate) use turns::{Lacking, Verdict};
 
 use super::base::Base;
 use super::files::Files;
-use super::learning::Learning;
 use arc_swap::ArcSwap;
 use build::Builds;
 use choice::{Choosing, Counted};
@@ -41,7 +40,6 @@ use vicinal_types::{ColumnId, SegmentId};
 pub struct Indexes {
     base: Arc<Base>,
     files: Arc<Files>,
-    learning: Arc<Learning>,
     /// Counts of queries and writes, by kind.
     counted: Counted,
     /// Whether indexes are being chosen anew.
@@ -69,12 +67,11 @@ pub struct Indexes {
 }
 
 impl Indexes {
-    pub(super) fn new(base: Arc<Base>, files: Arc<Files>, learning: Arc<Learning>) -> Self {
+    pub(super) fn new(base: Arc<Base>, files: Arc<Files>) -> Self {
         Self {
             counted: Counted::new(files.manifest(|body| body.queries)),
             base,
             files,
-            learning,
             choosing: Choosing::default(),
             builds: Mutex::default(),
             scalar_builds: Mutex::default(),

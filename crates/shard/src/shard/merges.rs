@@ -136,7 +136,7 @@ impl Merges {
         let Some(background) = self.base.background.upgrade() else {
             return false;
         };
-        if !self.may_plan() {
+        if !self.may_plan() || writes != Writes::Quiet && self.base.is_held_back() {
             return false;
         }
         let has_no_more = if self.base.peers().is_none() {

@@ -47,7 +47,7 @@ impl Shard {
         }
         let files = Arc::new(Files::new(base.clone(), options, manifest, &seeds.staged_names()));
         let learning = Arc::new(Learning::new(base.clone(), files.clone()));
-        let indexes = Arc::new(Indexes::new(base.clone(), files.clone(), learning.clone()));
+        let indexes = Arc::new(Indexes::new(base.clone(), files.clone()));
         let merges = Arc::new(Merges::new(base.clone(), files.clone(), indexes.clone()));
         let shard = Self {
             group,

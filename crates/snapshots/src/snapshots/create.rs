@@ -1,6 +1,6 @@
 //! Taking a snapshot.
 
-use super::format::{FileHash, Manifest, ManifestCollection, SNAPSHOTS, SnapshotId, Whole};
+use super::format::{FileHash, Gap, Manifest, ManifestCollection, SNAPSHOTS, SnapshotId, Whole};
 use super::job::Job;
 use super::list::{Listed, manifests};
 use super::transfer::{Sent, for_each, put, send};
@@ -10,7 +10,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use vicinal_engine::{CollectionHandle, Engine, Pinned, PinnedFile};
 use vicinal_store::Store;
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_types::{Cancel, Error, ErrorKind, Result};
 
 /// Bytes of a label.
 const LABEL_BYTES_MAX: usize = 1_024;
@@ -51,6 +51,13 @@ pub struct Created {
     pub(super) written: BTreeSet<FileHash>,
 }
 
+/// What a collection that cannot be read does to a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unreadable {
+    Fails,
+    LeavesGap,
+}
+
 impl Snapshots {
     /// Takes a snapshot; it is in the store, whole, when this returns. A snapshot of all collections
     /// leaves out those that are dropped before their files are read.
@@ -62,7 +69,7 @@ impl Snapshots {
         Box::pin(async move {
             let _changes = self.changes.lock().await;
             let store = self.open(&wanted.store).await?;
-            let created = self.copy(&store, wanted, &job).await?;
+            let created = self.copy(&store, wanted, Unreadable::Fails, &job).await?;
             publish(&store, &created, &job).await.map(|()| created)
         })
     }
@@ -77,6 +84,7 @@ impl Snapshots {
             access: has_access
                 .then(|| self.engine.access_records().texts().map(str::to_owned).collect()),
             scheduled: None,
+            gaps: Vec::new(),
         })
     }
 
@@ -85,19 +93,20 @@ impl Snapshots {
         &self,
         store: &Store,
         wanted: Create,
+        unreadable: Unreadable,
         job: &Arc<Job>,
     ) -> Result<Created> {
         let Create { store: url, databases, collections, label, extent } = wanted;
-        if label.len() > LABEL_BYTES_MAX {
-            let bytes = label.len();
-            return Err(Error::invalid(format!(
-                "the label has {bytes} bytes, the limit is {LABEL_BYTES_MAX}"
-            )));
-        }
+        check_label(&label)?;
         let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
         let is_of_all = collections.is_empty();
-        let pinning = blocking(move || pin(&engine, &databases, collections, &cancel));
-        let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
+        let pinning = blocking(move || {
+            let mut gaps = Gaps { unreadable, is_of_all, all: Vec::new() };
+            let all = look_up(&engine, &databases, &collections)?;
+            Ok((pin(all, &mut gaps, &cancel)?, gaps))
+        });
+        let (pinned, mut gaps) = pinning.await?;
+        let (handles, pinned): (Vec<_>, Vec<_>) = pinned.into_iter().unzip();
         let whole = self.whole(extent, &url);
         let files = || pinned.iter().flat_map(|pinned| &pinned.files);
         let bytes = files().map(PinnedFile::bytes_len).sum();
@@ -108,10 +117,18 @@ impl Snapshots {
         let (mut written_files, mut written_bytes) = (0, 0);
         for (handle, Pinned { collection, files }) in handles.into_iter().zip(pinned) {
             let sent = for_each(files, |file| send(store.clone(), file, Arc::clone(job))).await;
-            if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&handle))).await? {
+            let asked = handle.clone();
+            if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&asked))).await? {
                 continue;
             }
-            let sent = sent?;
+            let sent = match sent {
+                // Other failures may be the store's, which no collection escapes.
+                Err(error) if error.kind() == ErrorKind::Corrupt => {
+                    gaps.add(&handle, error)?;
+                    continue;
+                }
+                sent => sent?,
+            };
             for Sent { file, is_new } in &sent {
                 if *is_new && seen.insert(file.sha256) {
                     written_files += 1;
@@ -122,20 +139,72 @@ impl Snapshots {
             kept.push(ManifestCollection { collection, files });
         }
         if kept.is_empty() {
-            return Err(no_collection());
+            return Err(gaps.nothing_read());
         }
+        let whole = whole.map(|whole| Whole { gaps: gaps.all, ..whole });
+        let manifest = self.new_manifest(label, kept, whole);
+        Ok(Created { manifest, written_files, written_bytes, written: seen })
+    }
+
+    fn new_manifest(
+        &self,
+        label: String,
+        collections: Vec<ManifestCollection>,
+        whole: Option<Whole>,
+    ) -> Manifest {
         let created_us = self.clock.unix_micros();
         let random = RandomState::new().hash_one(created_us);
-        let manifest = Manifest {
+        Manifest {
             id: SnapshotId::new(created_us, u32::try_from(random >> 32).unwrap_or_default()),
             created_us,
             label,
             server_version: vicinal_types::release().to_owned(),
-            collections: kept,
+            collections,
             whole,
-        };
-        Ok(Created { manifest, written_files, written_bytes, written: seen })
+        }
     }
+}
+
+/// The collections that a snapshot has failed to read so far.
+struct Gaps {
+    /// Whether it is of all collections, so that a dropped one is no gap.
+    is_of_all: bool,
+    unreadable: Unreadable,
+    all: Vec<Gap>,
+}
+
+impl Gaps {
+    /// Notes a collection, or gives the error back if it ends the snapshot.
+    fn add(&mut self, collection: &CollectionHandle, error: Error) -> Result<()> {
+        if self.unreadable == Unreadable::Fails || error.kind() == ErrorKind::Cancelled {
+            return Err(error);
+        }
+        self.all.push(Gap {
+            database: collection.database.clone(),
+            collection: collection.spec.name.clone(),
+            id: collection.id,
+            reason: error.to_string(),
+            copy_from: None,
+        });
+        Ok(())
+    }
+
+    fn nothing_read(&self) -> Error {
+        match self.all.first() {
+            Some(gap) => Error::unavailable(format!("no collection can be read: {}", gap.reason)),
+            None => Error::not_found("there is no collection to take a snapshot of"),
+        }
+    }
+}
+
+fn check_label(label: &str) -> Result<()> {
+    let bytes = label.len();
+    if bytes > LABEL_BYTES_MAX {
+        return Err(Error::invalid(format!(
+            "the label has {bytes} bytes, the limit is {LABEL_BYTES_MAX}"
+        )));
+    }
+    Ok(())
 }
 
 /// Writes the manifest, with which the snapshot appears.
@@ -169,13 +238,12 @@ fn new_bytes(pinned: &[Pinned], earlier: &[Listed]) -> u64 {
     pinned.iter().map(of_collection).sum()
 }
 
-/// Pins the collections in quick succession.
-fn pin(
+/// The named collections, or else all of the databases.
+fn look_up(
     engine: &Engine,
     databases: &[String],
-    names: Vec<String>,
-    cancel: &Cancel,
-) -> Result<Vec<(CollectionHandle, Pinned)>> {
+    names: &[String],
+) -> Result<Vec<CollectionHandle>> {
     // A node that is behind would leave out a new collection without a word.
     engine.catch_up()?;
     let is_of_all = names.is_empty();
@@ -189,6 +257,15 @@ fn pin(
             named.collect::<Result<_>>()?
         });
     }
+    Ok(all)
+}
+
+/// Pins the collections in quick succession.
+fn pin(
+    all: Vec<CollectionHandle>,
+    gaps: &mut Gaps,
+    cancel: &Cancel,
+) -> Result<Vec<(CollectionHandle, Pinned)>> {
     let mut pinned: Vec<(CollectionHandle, Pinned)> = Vec::with_capacity(all.len());
     for collection in all {
         // Pin a collection only once, even if two aliases name it.
@@ -196,12 +273,10 @@ fn pin(
             continue;
         }
         match collection.pin(cancel) {
-            Err(_) if is_of_all && is_left_out(&collection) => {}
-            files => pinned.push((collection, files?)),
+            Ok(files) => pinned.push((collection, files)),
+            Err(_) if gaps.is_of_all && is_left_out(&collection) => {}
+            Err(error) => gaps.add(&collection, error)?,
         }
-    }
-    if pinned.is_empty() {
-        return Err(no_collection());
     }
     Ok(pinned)
 }
@@ -214,8 +289,4 @@ fn is_left_out(collection: &CollectionHandle) -> bool {
         tracing::info!(collection, "the snapshot leaves out a collection that was dropped");
     }
     was_dropped
-}
-
-fn no_collection() -> Error {
-    Error::not_found("there is no collection to take a snapshot of")
 }

@@ -15,7 +15,7 @@ use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::fmt;
 use vicinal_engine::{CatalogueNotes, SnapshotCollection};
-use vicinal_types::{Error, NodeId, Result};
+use vicinal_types::{CollectionId, Error, NodeId, Result};
 
 /// The version of the manifest.
 const VERSION: u32 = 1;
@@ -65,6 +65,21 @@ pub struct Whole {
     pub(super) access: Option<Vec<String>>,
     /// Set if the schedule took it.
     pub(super) scheduled: Option<Scheduled>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) gaps: Vec<Gap>,
+}
+
+/// A collection that a backup could not read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Gap {
+    /// Its database.
+    pub database: String,
+    /// Its name.
+    pub collection: String,
+    pub(super) id: CollectionId,
+    pub(super) reason: String,
+    /// The backup that last read it, if this one has that copy in its place.
+    pub(super) copy_from: Option<SnapshotId>,
 }
 
 /// The schedule's state at a backup, from which it goes on after a restart.
@@ -175,6 +190,11 @@ impl Manifest {
         self.whole.as_ref()?.scheduled
     }
 
+    /// The collections that it could not read.
+    pub fn gaps(&self) -> &[Gap] {
+        self.whole.as_ref().map_or(&[], |whole| &whole.gaps)
+    }
+
     /// Encodes the manifest for storage.
     pub(super) fn encode(&self) -> Vec<u8> {
         let needs = self.collections.iter().filter_map(|of| of.collection.needs());
@@ -222,6 +242,14 @@ impl Manifest {
     }
 }
 
+impl Gap {
+    /// Whether it is about this collection's name.
+    pub(super) fn names(&self, stored: &ManifestCollection) -> bool {
+        self.database == stored.collection.database
+            && self.collection == stored.collection.spec.name
+    }
+}
+
 impl ManifestCollection {
     /// Bytes of its files.
     pub fn bytes(&self) -> u64 {
@@ -243,6 +271,16 @@ fn civil(days: u64) -> (u64, u64, u64) {
     let day = day - (153 * month + 2) / 5 + 1;
     let month = if month < 10 { month + 3 } else { month - 9 };
     (year + era * 400 + u64::from(month <= 2), month, day)
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the backup could not read `{}/{}`, and ", self.database, self.collection)?;
+        match &self.copy_from {
+            Some(id) => write!(f, "has it as it was in {id}"),
+            None => f.write_str("lacks it"),
+        }
+    }
 }
 
 impl fmt::Display for SnapshotId {

@@ -1,32 +1,57 @@
 //! Finding the snapshot that `latest` means.
 
+use super::namesakes::{Namesakes, namesakes};
 use super::restore::full_name;
-use super::{Listed, Manifest, Restore, Snapshots, Work};
+use super::{Listed, Manifest, ManifestCollection, Restore, Snapshots, Work};
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_types::{Error, Result};
 
 /// Stands for the newest snapshot in a restore.
 pub const LATEST: &str = "latest";
 
+/// An error travels in a header, and must stay short.
+const CHOICES_SHOWN_MAX: usize = 6;
+
 impl Snapshots {
-    /// The id of the newest snapshot that has the wanted collection, or else of all databases.
+    /// Gives a restore the id of the newest snapshot that has its collection, and that collection's
+    /// full name. Only collections that the caller `may_see` count. A restore without a collection
+    /// gets the newest snapshot of all databases.
     ///
     /// # Errors
-    /// `NotFound` if there is none, `Invalid` if it is in doubt.
-    pub fn latest<'a>(&'a self, wanted: &'a Restore) -> Work<'a, String> {
+    /// `NotFound` if there is none, `Invalid` with the choices if it is in doubt.
+    pub fn resolve_latest<'a>(
+        &'a self,
+        wanted: &'a mut Restore,
+        may_see: &'a (dyn Fn(&ManifestCollection) -> bool + Sync),
+    ) -> Work<'a, ()> {
         Box::pin(async move {
             let listed = self.list(&wanted.store).await?;
             let mut all = Vec::from_iter(listed.iter().filter_map(Listed::manifest));
-            all.retain(|it| it.collections.iter().any(|of| wanted.means(of)));
             all.sort_by_key(|it| it.created_us);
-            let (newest, what) = match &wanted.collection {
-                Some(name) => (all.pop(), format!("a collection `{name}`")),
-                None => (self.newest_whole(&all)?, "all databases".to_owned()),
+            let Some(name) = wanted.collection.clone() else {
+                let newest = self.newest_whole(&all)?.ok_or_else(|| none_of("all databases"))?;
+                check_nothing_lost(newest, &all)?;
+                wanted.snapshot = undoubted(newest, &listed)?;
+                return Ok(());
             };
-            let newest = newest.ok_or_else(|| {
-                Error::not_found(format!("the store has no snapshot of {what}; `vicinal snapshot list` shows those there are"))
-            })?;
-            undoubted(newest, &listed)
+            all.reverse();
+            let mut meant = Vec::from_iter(namesakes(&all).into_values());
+            meant.retain(|it| wanted.means(it.newest.stored) && may_see(it.newest.stored));
+            let is_at_home = |it: &Namesakes<'_>| {
+                wanted.to.database.as_ref() == Some(&it.newest.stored.collection.database)
+            };
+            if meant.iter().any(is_at_home) {
+                meant.retain(is_at_home);
+            }
+            let newest = match &meant[..] {
+                [] => return Err(none_of(&format!("a collection `{name}`"))),
+                [only] if only.lost.is_empty() => &only.newest,
+                [_] => return Err(in_doubt(&meant, "name one of these snapshots")),
+                _ => return Err(in_doubt(&meant, "name the collection as DATABASE/NAME")),
+            };
+            wanted.snapshot = undoubted(newest.manifest, &listed)?;
+            wanted.collection = Some(full_name(newest.stored));
+            Ok(())
         })
     }
 
@@ -82,6 +107,41 @@ impl Snapshots {
         }
         Ok(Some(found))
     }
+}
+
+/// Refuses a snapshot of all databases whose cluster has given a lost collection's name to another.
+fn check_nothing_lost(newest: &Manifest, ascending: &[&Manifest]) -> Result<()> {
+    let earlier = ascending.iter().rev().copied().skip_while(|it| it.id != newest.id);
+    let earlier = Vec::from_iter(earlier.filter(|it| it.whole.is_some()));
+    let mut doubts = Vec::from_iter(namesakes(&earlier).into_values());
+    // The newcomer may have been dropped to make room for the collection of the lost cluster.
+    doubts.retain(|names| {
+        names.lost.iter().any(|lost| {
+            names.newest.manifest.id == newest.id
+                || lost.descent.cluster != names.newest.descent.cluster
+        })
+    });
+    if doubts.is_empty() {
+        return Ok(());
+    }
+    Err(in_doubt(&doubts, "name one of these snapshots, with --everything"))
+}
+
+fn in_doubt(names: &[Namesakes<'_>], way_out: &str) -> Error {
+    let choices = names.iter().flat_map(|it| it.lost.iter().chain([&it.newest]));
+    let count = choices.clone().count();
+    let mut shown = Vec::from_iter(choices.take(CHOICES_SHOWN_MAX).map(ToString::to_string));
+    if count > shown.len() {
+        shown.push(format!("and {} more in `vicinal snapshot list`", count - shown.len()));
+    }
+    let shown = shown.join(", ");
+    Error::invalid(format!("`latest` may mean different collections: {shown}; {way_out}"))
+}
+
+fn none_of(what: &str) -> Error {
+    Error::not_found(format!(
+        "the store has no snapshot of {what}; `vicinal snapshot list` shows those there are"
+    ))
 }
 
 /// The id of a snapshot, unless a later one is damaged.

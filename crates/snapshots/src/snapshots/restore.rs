@@ -37,6 +37,15 @@ impl Restore {
         )
     }
 
+    /// Names the collections that it asks for, and that its snapshot lacks or has in an older state.
+    pub fn warnings(&self, manifest: &Manifest) -> Vec<String> {
+        let gaps = manifest.gaps().iter().filter(|gap| {
+            self.collection.is_none()
+                || manifest.collections.iter().any(|stored| gap.names(stored) && self.means(stored))
+        });
+        gaps.map(ToString::to_string).collect()
+    }
+
     /// Whether it asks for a collection of its snapshot: for all, by `NAME` or by `DATABASE/NAME`.
     pub fn means(&self, of: &ManifestCollection) -> bool {
         self.collection

@@ -1,8 +1,10 @@
 //! Backups: snapshots of all databases that are taken on a schedule, read back and thinned out.
 
-use super::create::publish;
-use super::format::{Manifest, Scheduled};
+use super::create::{Unreadable, publish};
+use super::format::{Gap, Manifest, Scheduled, SnapshotId};
+use super::gaps;
 use super::list::{manifest, manifests};
+use super::namesakes::namesakes;
 use super::verify::read_back;
 use super::{Create, Extent, Job, Listed, Snapshots, Work, blocking};
 use std::collections::BTreeSet;
@@ -30,6 +32,10 @@ pub struct Backups {
     pub failure: Option<String>,
     /// The attempts that failed since the start.
     pub failure_count: u64,
+    /// Whether they lie in the data directory.
+    pub is_beside_data: bool,
+    /// The last copies of lost collections, which stay whatever `keep` says.
+    pub held: Vec<String>,
 }
 
 /// What the schedule remembers between attempts.
@@ -39,12 +45,21 @@ pub(super) struct State {
     retry_s: u64,
     failure: Option<String>,
     failure_count: u64,
+    held: Vec<String>,
+}
+
+/// One attempt at a backup.
+struct Attempt {
+    /// The cluster's newest backup.
+    last: Option<(Scheduled, Manifest)>,
+    began_us: u64,
+    unreadable: Unreadable,
 }
 
 impl State {
     pub(super) fn new(clock: &dyn Clock) -> Self {
         let (next, saved_us) = (clock.now(), clock.unix_micros());
-        Self { next, saved_us, retry_s: 0, failure: None, failure_count: 0 }
+        Self { next, saved_us, retry_s: 0, failure: None, failure_count: 0, held: Vec::new() }
     }
 }
 
@@ -57,6 +72,8 @@ impl Snapshots {
             age_s: self.clock.unix_micros().saturating_sub(state.saved_us) / SECOND_US,
             failure: state.failure.clone(),
             failure_count: state.failure_count,
+            is_beside_data: self.is_beside_data,
+            held: state.held.clone(),
         })
     }
 
@@ -93,12 +110,21 @@ impl Snapshots {
         let last = self.own_backups(&store).await?.into_iter().next();
         let (now_us, node) = (self.clock.unix_micros(), self.engine.node_id());
         let note = |saved_us| self.schedule.send_modify(|state| state.saved_us = saved_us);
-        if let Some((of, _)) = &last {
+        // A first failure may pass, as with an election or a repair.
+        let has_failed = self.schedule.borrow().failure.is_some();
+        let mut unreadable = if has_failed { Unreadable::LeavesGap } else { Unreadable::Fails };
+        let mut open_gaps = Vec::new();
+        if let Some((of, manifest)) = &last {
             note(of.began_us);
             // Each node has files of its own to upload. So another one only stands in.
             let due_us = of.began_us + if of.node == node { every_us } else { 2 * every_us };
             if now_us < due_us {
-                return self.thin_out(&store).await.map(|()| due_us);
+                if manifest.gaps().is_empty() || of.node != node {
+                    return self.thin_out(&store).await.map(|()| due_us);
+                }
+                // Only a complete backup comes early. Others would push out the older ones.
+                unreadable = Unreadable::Fails;
+                open_gaps = manifest.gaps().to_vec();
             }
         }
         let engine = self.engine.clone();
@@ -107,18 +133,19 @@ impl Snapshots {
             note(now_us);
             return Ok(now_us + RETRY_S_MAX * SECOND_US);
         }
-        self.back_up(&store, last, now_us, cancel).await?;
+        let attempt = Attempt { last, began_us: now_us, unreadable };
+        let taken = self.back_up(&store, attempt, cancel).await;
+        let taken = taken.map_err(|error| with_gaps(&open_gaps, error))?;
         note(now_us);
-        self.thin_out(&store).await.map(|()| now_us + every_us)
+        self.thin_out(&store).await?;
+        match taken.gaps().first() {
+            Some(gap) => Err(with_gaps(taken.gaps(), Error::unavailable(gap.reason.clone()))),
+            None => Ok(now_us + every_us),
+        }
     }
 
-    async fn back_up(
-        &self,
-        store: &Store,
-        last: Option<(Scheduled, Manifest)>,
-        began_us: u64,
-        cancel: &Cancel,
-    ) -> Result<()> {
+    async fn back_up(&self, store: &Store, attempt: Attempt, cancel: &Cancel) -> Result<Manifest> {
+        let Attempt { last, began_us, unreadable } = attempt;
         let (config, _changes) = (&self.config, self.changes.lock().await);
         let job = Arc::new(Job::new(cancel.clone(), self.clock.clone(), config.bytes_per_second));
         let wanted = Create {
@@ -128,7 +155,10 @@ impl Snapshots {
             label: String::new(),
             extent: Extent::Cluster,
         };
-        let mut created = self.copy(store, wanted, &job).await?;
+        let mut created = self.copy(store, wanted, unreadable, &job).await?;
+        if let Some((_, last)) = &last {
+            gaps::fill(&mut created.manifest, last, &self.engine);
+        }
         // A file that an interrupted attempt has written is not new, and yet was never read.
         let last = last.filter(|(of, _)| {
             config.verify_s == 0
@@ -136,8 +166,10 @@ impl Snapshots {
         });
         let known =
             BTreeSet::from_iter(last.iter().flat_map(|(_, it)| it.files()).map(|it| it.sha256));
-        let verified =
+        let mut verified =
             read_back(store, &created.manifest, &(&known - &created.written), job.clone()).await?;
+        gaps::drop_damaged_copies(&mut created.manifest, &mut verified.damaged);
+        created.manifest.label = gaps::summary(created.manifest.gaps());
         if let Some(file) = verified.damaged.first()
             && !self.engine.has_planted(Bug::BackupsGoUnverified)
         {
@@ -148,22 +180,23 @@ impl Snapshots {
         let whole = created.manifest.whole.as_mut().expect("it is of all databases");
         whole.scheduled = Some(Scheduled { node, began_us, verified_us });
         publish(store, &created, &job).await?;
-        let read = manifest(store, &created.manifest.id).await.map(drop);
+        let read = manifest(store, &created.manifest.id).await;
         if read.as_ref().is_err_and(|error| error.kind() == ErrorKind::Corrupt) {
             store.remove(&created.manifest.id.key()).await?;
         }
         read
     }
 
-    /// Deletes what `keep` does not name, if this node took the newest backup.
+    /// Deletes what `keep` does not name and is no last copy, if this node took the newest backup.
     async fn thin_out(&self, store: &Store) -> Result<()> {
         let Ok(_no_restore) = self.restores.try_write() else { return Ok(()) };
         let all = self.own_backups(store).await?;
+        let held = self.hold(&Vec::from_iter(all.iter().map(|(_, manifest)| manifest)));
         if all.first().is_some_and(|(of, _)| of.node == self.engine.node_id()) {
             let kept =
                 kept(&Vec::from_iter(all.iter().map(|(of, _)| of.began_us)), self.config.keep);
             for (of, manifest) in &all {
-                if !kept.contains(&of.began_us) {
+                if !kept.contains(&of.began_us) && !held.contains(&manifest.id) {
                     self.delete("", &manifest.id.to_string()).await.map_err(|error| {
                         Error::new(error.kind(), format!("old backups are not deleted: {error}"))
                     })?;
@@ -171,6 +204,29 @@ impl Snapshots {
             }
         }
         Ok(())
+    }
+
+    /// The backups with the last copies of lost or unreadable collections. It notes the lost ones
+    /// for the doctor.
+    fn hold(&self, newest_first: &[&Manifest]) -> BTreeSet<SnapshotId> {
+        let mut held = BTreeSet::new();
+        let mut described = Vec::new();
+        for names in namesakes(newest_first).values() {
+            for lost in &names.lost {
+                // The newcomer's backup is the evidence of the loss, also after its own drop.
+                held.extend([lost.manifest.id.clone(), names.newest.manifest.id.clone()]);
+                described.push(lost.to_string());
+            }
+        }
+        self.schedule.send_modify(|state| state.held = described);
+        let gaps = newest_first.iter().take(1).flat_map(|newest| newest.gaps());
+        for gap in gaps.filter(|gap| gap.copy_from.is_none()) {
+            let holders = newest_first
+                .iter()
+                .filter(|it| it.collections.iter().any(|stored| gap.names(stored)));
+            held.extend(holders.map(|manifest| manifest.id.clone()));
+        }
+        held
     }
 
     /// This cluster's backups, the newest first. Those that a wrong clock has put into the future
@@ -186,6 +242,14 @@ impl Snapshots {
         all.sort_by_key(|(of, _)| std::cmp::Reverse(of.began_us));
         Ok(all)
     }
+}
+
+/// Adds to a failure what the newest backup could not read.
+fn with_gaps(open: &[Gap], error: Error) -> Error {
+    if open.is_empty() {
+        return error;
+    }
+    Error::new(error.kind(), format!("{}: {error}", gaps::summary(open)))
 }
 
 /// The times that stay. Only days and weeks with a backup count, so a long pause deletes no more.

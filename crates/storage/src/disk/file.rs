@@ -10,7 +10,7 @@ use rustix::fs::FallocateFlags;
 use rustix::io::Errno;
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
 /// Files and directories are for the server's user only: maps rely on it.
@@ -101,7 +101,7 @@ impl Disk for FileDisk {
         }
         match DirBuilder::new().mode(DIR_MODE).create(dir) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists && dir.is_dir() => {}
-            other => other?,
+            other => other.map_err(|error| with_owner(error, dir))?,
         }
         self.sync_dir(parent)
     }
@@ -124,7 +124,8 @@ impl Disk for FileDisk {
     }
 
     fn lock(&self, dir: &Path) -> Result<DirLock, LockError> {
-        let failed = |source| LockError::Io { dir: dir.to_owned(), source };
+        let failed =
+            |source| LockError::Io { dir: dir.to_owned(), source: with_owner(source, dir) };
         let mut file = OpenOptions::new()
             .read(true)
             .write(true)
@@ -148,6 +149,23 @@ impl Disk for FileDisk {
         writeln!(file, "{}", std::process::id()).map_err(failed)?;
         Ok(DirLock::new(file))
     }
+}
+
+/// Adds both users and the way out, if a directory cannot be made or locked for lack of rights.
+fn with_owner(error: io::Error, dir: &Path) -> io::Error {
+    if error.kind() != io::ErrorKind::PermissionDenied {
+        return error;
+    }
+    let user = rustix::process::geteuid().as_raw();
+    let lock = dir.join(LOCK_FILE);
+    let nearest = lock.ancestors().find_map(|path| Some((path, path.metadata().ok()?.uid())));
+    let Some((path, owner)) = nearest.filter(|(_, owner)| *owner != user) else { return error };
+    let text = format!(
+        "{error}; this process runs as user {user}, and {} belongs to user {owner}; make {} a directory of user {user} (`chown -R {user}`, on the host if it is mounted), or run as user {owner} (`docker run --user {owner}`)",
+        path.display(),
+        dir.display()
+    );
+    io::Error::new(error.kind(), text)
 }
 
 /// Bytes read and written at a time by a rewrite.

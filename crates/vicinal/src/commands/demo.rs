@@ -222,10 +222,12 @@ async fn print_hits(search: Search<OneTree>, left_out: Option<RowId>) -> Result<
 
 async fn print_measured(collection: &Collection, words: &Words) -> Result<(), Failure> {
     let measured = measure::measure(collection, words).await?;
-    let (queries, recall) = (measured.queries, measured.recall);
+    let queries = measured.queries;
+    let recall = measured.recalls.mean();
     output::line(format_args!(
         "\nrecall@10 of {queries} rows as queries, against the exact answers: {recall:.4}  (0.95 was asked for)"
     ))?;
+    output::line(measured.recalls.bad_answers())?;
     let latency = measured.latency;
     output::line(format_args!(
         "latency of {} searches, one after another: p50 {:.0} µs  p95 {:.0} µs  p99 {:.0} µs",

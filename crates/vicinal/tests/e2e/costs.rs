@@ -1,6 +1,7 @@
 //! What one request may cost a real server: its memory, its CPU time, and the wait of others.
 
 mod announced;
+mod groups;
 mod grown_json;
 mod grown_protobuf;
 mod hunt;

@@ -1,6 +1,7 @@
 //! End-to-end tests of the binary with real processes, files and signals.
 
 mod access;
+mod bench_recall;
 mod cluster;
 mod columns;
 mod costs;

@@ -165,3 +165,27 @@ fn commands_cancel_a_move_and_give_up_a_lost_shard() {
     assert_eq!(desk.run("count -c c").trim(), "200");
     desk.run("cluster remove 1");
 }
+
+#[test]
+fn commands_metrics_and_the_log_know_a_node_by_its_name() {
+    let mut desk = Desk::new();
+    desk.add();
+    desk.add();
+    let third = desk.whole(3)["nodes"][2].clone();
+    let name = third["name"].as_str().expect("a name");
+    assert_eq!(third["peer_address"], name);
+    assert!(desk.run("cluster status").contains(name));
+    assert!(one_line(&desk.output("cluster remove nobody")).contains("no node is called `nobody`"));
+
+    desk.nodes[2].take().expect("it runs").kill();
+    desk.addresses.truncate(2);
+    let first = desk.nodes[0].take().expect("it runs");
+    let away = format!("vicinal_node_away{{peer=\"3\",peer_name=\"{name}\"}} 1");
+    until("node 3 is away", || first.http("/metrics").1.contains(&away).then_some(()));
+    let findings = String::from_utf8(desk.output("doctor").stdout).expect("UTF-8");
+    assert!(findings.contains(&format!("3 is {name}")), "{findings}");
+    assert_eq!(desk.json(&format!("cluster drain {name}"))["node_id"], 3);
+    assert_eq!(desk.json(&format!("cluster remove {name} --force"))["node_id"], 3);
+    let log = first.kill().lines.join("\n");
+    assert!(log.contains("new members: voters are on node 1 (127.0.0.1:"), "{log}");
+}

@@ -5,6 +5,7 @@ pub(crate) mod backups;
 #[cfg(feature = "s3")]
 mod buckets;
 mod far;
+pub(crate) mod losses;
 
 use crate::process::{Server, Setup, Starting, names, until, write_file};
 use serde_json::Value as Json;

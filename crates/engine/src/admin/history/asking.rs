@@ -254,6 +254,7 @@ impl CollectionHandle {
         loop {
             let shards = self.replicas()?;
             let outcome = work(&shards);
+            self.engine.catalogue().await_names();
             if outcome.is_ok()
                 || self.engine.catch_up().is_err()
                 || self.live()?.info.shard_count == shards.len()

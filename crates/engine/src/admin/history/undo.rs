@@ -74,14 +74,17 @@ impl CollectionHandle {
             .check_history()
             .and_then(|()| self.check_versions())
             .and_then(|()| engine.catch_up())?;
-        if self.compile(&*self.live()?, undo.filter.as_ref())?.is_some_and(|of| of.tests_words()) {
+        if self
+            .compile(&*self.live()?, undo.filter.as_ref(), cancel)?
+            .is_some_and(|of| of.tests_words())
+        {
             return Err(Error::invalid(
                 "the filter of an undo cannot test words, since the past has no index",
             ));
         }
         let filter = undo.filter.as_ref().map(|of| SentFilter {
             text: of.expression.text().to_owned(),
-            parameters: of.parameters.clone().into_iter().collect(),
+            parameters: of.parameters.to_map(),
         });
         let (leases, plans) = self.across_splits(|shards| {
             let (leases, reached) = (engine.leases(), self.shards_for(undo.filter.as_ref())?);
@@ -222,7 +225,7 @@ impl CollectionHandle {
         };
         // A write takes a row that has expired for none.
         let later = Vec::from_iter(steps[..count].iter().map(|step| reversal.later(step)));
-        let living = passing(self.compile(&live, None)?.as_ref(), &later)?;
+        let living = passing(self.compile(&live, None, cancel)?.as_ref(), &later)?;
         let versions = later.iter().zip(living).map(|(row, is_living)| {
             row.filter(|_| is_living).map_or(Version::NO_ROW, |(rows, row)| rows.versions.get(row))
         });

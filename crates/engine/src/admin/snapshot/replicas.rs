@@ -131,8 +131,7 @@ impl CollectionHandle {
         let member = live.shards.members().iter().find(|member| member.group == route.shard);
         let member = member.ok_or_else(|| Error::unavailable("the collection's shards changed"))?;
         let pinned = live.shards.shard(member)?.pin_from(index)?;
-        let tiers = self.engine.background().tiers();
-        pinned.map(|pinned| ShardPin::of(route.slots, pinned, tiers)).transpose()
+        pinned.map(|pinned| ShardPin::of(route.slots, pinned, self)).transpose()
     }
 }
 

@@ -86,7 +86,8 @@ impl Engine {
         let disk = &self.options().disk;
         disk.create_dir_all(&root).map_err(|error| unusable(&root, error))?;
         self.check_room(&root, bytes)?;
-        let restored = Restored::new(self.unused_folder(&root)? + &collection.stamp(), &positions);
+        let restored =
+            Restored::new(self.unused_folder(&root)? + &collection.folder_suffix(), &positions);
         let newcomer = Collection {
             shard_count: 0,
             id: CollectionId(0),
@@ -182,12 +183,6 @@ impl Engine {
 }
 
 impl SnapshotCollection {
-    /// Ends the name of its staged folder. The catalogue keeps that name, and so knows the origin.
-    fn stamp(&self) -> String {
-        let json = serde_json::to_vec(self).expect("a snapshot is JSON");
-        format!("{:016x}", xxhash_rust::xxh3::xxh3_64(&json))
-    }
-
     /// The command that restores it under the names of `newcomer`.
     fn command(&self, newcomer: &Collection, restored: Restored) -> CatalogueCommand {
         let command = CatalogueCommand::Restore {

@@ -4,19 +4,22 @@
 //! it is a pair of the group of the preceding columns and a number from the last column.
 
 use super::keys::KeyColumn;
+use super::members::Numbered;
+use super::steps::fitting;
 use crate::request::groups::{GroupColumn, GroupOrder};
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use vicinal_segment::{GroupTexts, Rows};
-use vicinal_types::{Error, Result, ScalarValue, Schema, limits};
+use vicinal_types::{Cancel, Error, Result, ScalarValue, Schema, limits};
+
+/// About the memory of a pair, in its list and in a map that is half full.
+const PAIR_BYTES: usize = 40;
 
 /// The groups found so far, numbered as they were met.
 pub(super) struct Groups<'a> {
     columns: Vec<KeyColumn<'a>>,
     /// For each column but the first: its groups.
     joined: Vec<Joined>,
-    /// The value numbers of the current batch.
-    numbers: Vec<u32>,
 }
 
 /// Groups of some columns.
@@ -40,7 +43,7 @@ impl<'a> Groups<'a> {
         let columns =
             by.iter().map(|key| KeyColumn::new(schema, key, &[])).collect::<Result<_>>()?;
         let joined = by.iter().skip(1).map(|_| Joined::default()).collect();
-        Ok(Self { columns, joined, numbers: Vec::new() })
+        Ok(Self { columns, joined })
     }
 
     /// How many groups there are.
@@ -62,6 +65,12 @@ impl<'a> Groups<'a> {
         self.columns.iter().map(KeyColumn::bytes).sum()
     }
 
+    /// About all their memory.
+    pub(super) fn memory_bytes(&self) -> usize {
+        let pair_count: usize = self.joined.iter().map(|joined| joined.pairs.len()).sum();
+        PAIR_BYTES * pair_count + self.columns.iter().map(KeyColumn::memory_bytes).sum::<usize>()
+    }
+
     /// The keys of a group, one per column.
     pub(super) fn keys(&self, group: usize) -> Vec<Option<ScalarValue>> {
         let numbers = self.numbers_of(group);
@@ -79,14 +88,24 @@ impl<'a> Groups<'a> {
         self.columns.iter().zip(numbers).map(bytes).sum()
     }
 
-    /// Compares two groups by the first key that differs. Nulls come last.
-    pub(super) fn compare(&self, by: GroupOrder, a: usize, b: usize) -> Ordering {
-        let (of_a, of_b) = (self.numbers_of(a), self.numbers_of(b));
-        let orders = self.columns.iter().zip(of_a.into_iter().zip(of_b));
-        let order = |(column, (a, b)): (&KeyColumn<'_>, (u32, u32))| {
-            by.of_keys(column.value(a), column.value(b))
+    /// The place of each group in the order of the keys. Nulls come last.
+    ///
+    /// Thousands of groups may share a long string, so only the values of each column are compared.
+    pub(super) fn ranks(&self, by: GroupOrder, cancel: &Cancel) -> Result<Vec<u32>> {
+        let of_column = |column: &KeyColumn<'_>| {
+            ranks(column.len(), cancel, |a, b| by.of_keys(column.value(a), column.value(b)))
         };
-        orders.map(order).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+        let Some((first, others)) = self.columns.split_first() else { return Ok(vec![0]) };
+        let mut of_groups = of_column(first)?;
+        for (column, joined) in others.iter().zip(&self.joined) {
+            let of_values = of_column(column)?;
+            let key = |group: u32| {
+                let (before, number) = joined.pairs[group as usize];
+                (of_groups[before as usize], of_values[number as usize])
+            };
+            of_groups = ranks(joined.pairs.len(), cancel, |a, b| key(a).cmp(&key(b)))?;
+        }
+        Ok(of_groups)
     }
 
     /// The numbers of a group's values; those beyond the last column are 0.
@@ -100,29 +119,40 @@ impl<'a> Groups<'a> {
         numbers
     }
 
-    /// Finds the group of each row in a batch. Afterwards a row appears in the batch once for each
-    /// of its groups, or not at all if it has none. `held` counts the strings of new groups.
+    /// How many of the first rows of a batch can be numbered at once.
+    pub(super) fn fitting(&self, rows: &Rows, batch: &[u32]) -> usize {
+        self.columns
+            .iter()
+            .fold(batch.len(), |count, key| fitting(key.column(), rows, &batch[..count]))
+    }
+
+    /// Numbers the values of a batch in each column. `held` counts the strings of new values.
     ///
     /// # Errors
-    /// `Invalid` if the groups exceed the count or byte limit.
-    pub(super) fn assign(
+    /// `Invalid` if the values exceed the count or byte limit.
+    pub(super) fn number(
         &mut self,
         rows: &Rows,
-        batch: &mut Vec<u32>,
+        batch: &[u32],
         held: &GroupTexts,
-        out: &mut Vec<u32>,
+        cancel: &Cancel,
+    ) -> Result<Vec<Numbered>> {
+        Numbered::all(&mut self.columns, rows, batch, held, cancel)
+    }
+
+    /// Replaces groups of the columns before `column` with those that also have its `numbers`.
+    ///
+    /// # Errors
+    /// `Invalid` if the groups exceed their limit.
+    pub(super) fn join(
+        &mut self,
+        column: usize,
+        groups: &mut [u32],
+        numbers: &[u32],
     ) -> Result<()> {
-        out.clear();
-        out.resize(batch.len(), 0);
-        for (at, column) in self.columns.iter_mut().enumerate() {
-            if let Some(members) = column.assign(rows, batch, held, &mut self.numbers)? {
-                let of_members = |of: &[u32]| members.iter().map(|row| of[*row as usize]).collect();
-                (*batch, *out) = (of_members(batch), of_members(out));
-            }
-            match at.checked_sub(1) {
-                None => std::mem::swap(out, &mut self.numbers),
-                Some(at) => self.joined[at].join(out, &self.numbers, column.name())?,
-            }
+        match column.checked_sub(1) {
+            None => groups.copy_from_slice(numbers),
+            Some(at) => self.joined[at].join(groups, numbers, self.columns[column].name())?,
         }
         Ok(())
     }
@@ -149,4 +179,20 @@ impl Joined {
         }
         Ok(())
     }
+}
+
+/// The place of each number below `count` in an order.
+fn ranks(
+    count: usize,
+    cancel: &Cancel,
+    compare: impl Fn(u32, u32) -> Ordering,
+) -> Result<Vec<u32>> {
+    cancel.check()?;
+    let mut sorted: Vec<u32> = (0..).take(count).collect();
+    sorted.sort_unstable_by(|a, b| compare(*a, *b));
+    let mut ranks = vec![0; count];
+    for (rank, number) in (0..).zip(sorted) {
+        ranks[number as usize] = rank;
+    }
+    Ok(ranks)
 }

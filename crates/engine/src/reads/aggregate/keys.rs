@@ -1,6 +1,7 @@
 //! Assigns a number to each distinct value of a column.
 
 use super::BATCH_ROWS;
+use super::steps::fitting;
 use super::tally::{floats, ints, texts};
 use crate::paging::scalar_column::{Scalar, check_key};
 use crate::request::groups::{GroupColumn, GroupOrder};
@@ -9,8 +10,14 @@ use arrow_array::{Array as _, ArrayRef};
 use std::collections::HashMap;
 use std::ops::Range;
 use vicinal_filter::{JsonKey, JsonPath, TimeUnit};
-use vicinal_segment::{GroupTexts, Labels, Rows};
+use vicinal_segment::{GroupTexts, Labels, Rows, SearchMemory};
 use vicinal_types::{ArrayItem, Cancel, Error, Result, ScalarType, ScalarValue, Schema, limits};
+
+/// About the memory of a value without its text, in the list and in a map that is half full.
+const VALUE_BYTES: usize = 96;
+
+/// So many labels get their final numbers between two looks at the deadline, in about a millisecond.
+const RENUMBERED_LABELS: usize = 1 << 20;
 
 /// The distinct values found so far in a column, numbered in order of appearance.
 pub(crate) struct KeyColumn<'a> {
@@ -78,37 +85,54 @@ impl<'a> KeyColumn<'a> {
     /// The values of some rows of a block, which count from 0 in them. The values ascend.
     ///
     /// # Errors
-    /// `Invalid` if they exceed the count or byte limit.
+    /// `Invalid` if they exceed the count or byte limit, and `Exhausted` if they outgrow `memory`.
     pub(crate) fn labels(
         mut self,
         rows: &Rows,
         mut asked: impl Iterator<Item = u32>,
         held: &GroupTexts,
+        mut memory: SearchMemory,
         cancel: &Cancel,
     ) -> Result<Labels> {
         let (mut labels, mut numbers) = (Labels::default(), Vec::new());
         let short = |number: usize| u16::try_from(number).expect("there are at most 65,536 values");
-        while let batch @ [_, ..] = &Vec::from_iter(asked.by_ref().take(BATCH_ROWS))[..] {
+        let mut waiting = Vec::from_iter(asked.by_ref().take(BATCH_ROWS));
+        while !waiting.is_empty() {
             cancel.check()?;
-            if let Some(members) = self.assign(rows, batch, held, &mut numbers)? {
-                let start =
-                    |row| labels.numbers.len() + members.partition_point(|member| *member < row);
+            let count = fitting(self.by, rows, &waiting);
+            if let Some(members) = self.assign(rows, &waiting[..count], held, &mut numbers)? {
                 labels.starts.pop();
-                labels.starts.extend(
-                    (0..)
-                        .take(batch.len() + 1)
-                        .map(|row| u32::try_from(start(row)).expect("a column has fewer items")),
-                );
+                for row in (0..).take(count + 1) {
+                    let start =
+                        labels.numbers.len() + members.partition_point(|member| *member < row);
+                    labels.starts.push(u32::try_from(start).map_err(|_| self.too_many_items())?);
+                }
             }
             labels.numbers.extend(numbers.iter().map(|number| short(*number as usize)));
+            // A list that grows has room for up to twice its items.
+            memory.set(self.memory_bytes() + 2 * labels.bytes())?;
+            waiting.drain(..count);
+            waiting.extend(asked.by_ref().take(count));
         }
         let mut keys = Vec::from_iter(self.keys.into_iter().enumerate());
         keys.sort_unstable_by(|a, b| GroupOrder::Key.of_keys(a.1.as_ref(), b.1.as_ref()));
         let mut places = vec![0; keys.len()];
         keys.iter().enumerate().for_each(|(place, (number, _))| places[*number] = short(place));
-        labels.numbers.iter_mut().for_each(|number| *number = places[usize::from(*number)]);
+        for numbers in labels.numbers.chunks_mut(RENUMBERED_LABELS) {
+            cancel.check()?;
+            numbers.iter_mut().for_each(|number| *number = places[usize::from(*number)]);
+        }
+        labels.numbers.shrink_to_fit();
         // Copies lie in memory in the order in which they are compared.
         Ok(Labels { values: keys.iter().map(|(_, key)| key.clone()).collect(), ..labels })
+    }
+
+    fn too_many_items(&self) -> Error {
+        Error::invalid(format!(
+            "column `{}` has more than {} items in the matches of one segment; filter",
+            self.name(),
+            u32::MAX
+        ))
     }
 
     /// The column's name.
@@ -124,6 +148,11 @@ impl<'a> KeyColumn<'a> {
     /// Bytes held by string values.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// About all its memory.
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.bytes + VALUE_BYTES * self.keys.len()
     }
 
     /// The value with this number. `None` means null.

@@ -143,6 +143,17 @@ impl Tally {
         }
     }
 
+    /// The memory for each group, without its text.
+    pub(super) fn group_bytes(&self) -> usize {
+        match self {
+            Self::Count(_) => size_of::<u64>(),
+            Self::Ints { .. } | Self::Floats { .. } => size_of::<Option<i64>>(),
+            Self::Texts { .. } => size_of::<Option<String>>(),
+            Self::IntSums { .. } => size_of::<(i128, u64)>(),
+            Self::FloatSums { .. } => size_of::<FloatSum>(),
+        }
+    }
+
     /// Bytes of texts.
     pub(super) fn bytes(&self) -> usize {
         match self {

@@ -15,7 +15,7 @@ use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, Source};
 use vicinal_shard::command::living;
 use vicinal_shard::{ListedChange, Listing, Shard};
-use vicinal_types::{Error, Result, TenantKey, Version};
+use vicinal_types::{Cancel, Error, Result, TenantKey, Version};
 
 /// The versions of rows that a feed gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,11 +58,14 @@ impl Visibility {
         handle: &CollectionHandle,
         reading: &Reading,
         asked: &Changes,
+        cancel: &Cancel,
     ) -> Result<Self> {
         let spec = &reading.live.info.spec;
         let now = handle.resources().clock.unix_micros();
         let compile = |filter: Option<&RowFilter>| {
-            filter.map(|filter| CompiledFilter::new(&spec.schema, filter, now)).transpose()
+            filter
+                .map(|filter| CompiledFilter::until(&spec.schema, filter, now, cancel))
+                .transpose()
         };
         let ruled = handle.ruled(&reading.live, asked.filter.as_ref())?;
         let filter = ruled.as_ref().or(asked.filter.as_ref());

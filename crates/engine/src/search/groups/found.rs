@@ -6,7 +6,7 @@ use crate::search::ranking::{GroupKey, Groups};
 use std::collections::HashSet;
 use vicinal_filter::RowFilter;
 use vicinal_segment::{Candidate, GroupTexts, View, by_distance, source};
-use vicinal_types::{Result, limits};
+use vicinal_types::{Cancel, Result, limits};
 
 /// The groups found so far.
 ///
@@ -29,9 +29,11 @@ impl<'a> Gathered<'a> {
     }
 
     /// Adds rows that were found. Some may have been added before.
-    pub(super) fn add(&mut self, found: &[Candidate]) {
+    pub(super) fn add(&mut self, found: &[Candidate], cancel: &Cancel) -> Result<()> {
         for candidate in found {
-            let key = self.grouping.key(source(self.view, candidate.segment, candidate.row));
+            let source = source(self.view, candidate.segment, candidate.row);
+            self.grouping.check_time(source, cancel)?;
+            let key = self.grouping.key(source);
             if self.admits(&key) {
                 self.groups.add(key, *candidate);
             }
@@ -41,6 +43,7 @@ impl<'a> Gathered<'a> {
         if !self.is_closed() && self.groups.after(0).len() >= self.grouping.wanted {
             self.close();
         }
+        Ok(())
     }
 
     pub(super) fn admits(&self, key: &GroupKey<'a>) -> bool {

@@ -40,6 +40,7 @@ impl Plan {
         let mut nearest = NearestGroups::new(&self.view, wanted);
         for candidate in found {
             let source = source(&self.view, candidate.segment, candidate.row);
+            grouping.check_time(source, &self.cancel)?;
             nearest.offer(candidate, grouping.key(source));
         }
         Ok((nearest.into_rows(), distances))

@@ -23,7 +23,9 @@ impl Job<'_> {
         let (is_refill, mut groups) = (self.task.work == Work::Refill, Groups::new());
         let wanted = if is_refill { only.len() } else { common.k + common.offset };
         for (at, (segment, row)) in places.enumerate() {
-            let key = grouping.key(source(self.view, segment, row));
+            let source = source(self.view, segment, row);
+            grouping.check_time(source, &self.part.cancel)?;
+            let key = grouping.key(source);
             if !is_refill || only.contains(&key) {
                 groups.add(key, at);
             }

@@ -8,7 +8,8 @@ use vicinal_types::limits::GROUP_BYTES_MAX;
 use vicinal_types::{Bitmap, Cancel, ErrorKind, Result};
 
 use super::{Job, PartSearch};
-use crate::reads::aggregate::KeyColumn;
+use crate::paging::scalar_column::Scalar;
+use crate::reads::aggregate::{KeyColumn, row_steps};
 use crate::trees::facets::{keep_first, summed};
 use crate::trees::forest::{Action, CheckedFacet, NO_FILTER, Role};
 use crate::trees::format::{self, Reply, Tally, Work};
@@ -18,6 +19,9 @@ use crate::trees::sizes::text_bytes;
 const MATCH_NANOS: u64 = 2;
 const FACET_NANOS: u64 = 5;
 const KEY_NANOS: u64 = 30;
+
+/// So many rows with arrays are counted between two looks at the deadline. Full arrays take some milliseconds.
+const COUNTED_ROWS: usize = 1_024;
 
 /// The values of a facet in some rows, and the matches of each.
 type Counts = (Arc<Labels>, Vec<u32>);
@@ -51,7 +55,20 @@ impl PartSearch {
                 .map_or(u64::MAX, |of| of.listed_rows(&text.query))
                 .min(segment.live_count());
         }
-        Ok(rows * each)
+        // Large values keep the work off the threads that read requests. They add no more than that, since
+        // their labels may be kept.
+        let mut steps = 0;
+        for facet in forest.facets.iter().flatten() {
+            let (column, _) = Scalar::or_path(&self.live.info.spec.schema, &facet.asked.by.column)?;
+            steps += row_steps(column, &self.view);
+        }
+        if steps == 0 {
+            return Ok(rows * each);
+        }
+        Ok(u64::max(
+            rows * each,
+            u64::saturating_mul(rows, steps).min(self.resources.inline_nanos_max() + 1),
+        ))
     }
 }
 
@@ -198,8 +215,8 @@ impl Job<'_> {
         let labels_of = |some: &mut dyn Iterator<Item = u32>| {
             let column =
                 KeyColumn::new(&live.info.spec.schema, &facet.asked.by, &facet.asked.bounds)?;
-            let labels =
-                column.labels(rows, some, &resources.group_texts(GROUP_BYTES_MAX), cancel)?;
+            let texts = resources.group_texts(GROUP_BYTES_MAX);
+            let labels = column.labels(rows, some, &texts, memory.another(), cancel)?;
             memory.take(labels.bytes()).map(|()| labels)
         };
         let kept =
@@ -215,10 +232,16 @@ impl Job<'_> {
         let labels = kept.map_or_else(|| labels_of(&mut own).map(Arc::new), Ok)?;
         memory.take(size_of::<u32>() * labels.values.len())?;
         let mut counts = vec![0; labels.values.len()];
-        if is_of_all {
-            labels.count(own, &mut counts)
-        } else {
-            labels.count((0..).take(asked.len()), &mut counts)
+        let piece_rows = if labels.starts.is_empty() { asked.len() } else { COUNTED_ROWS };
+        for (start, piece) in (0..).step_by(piece_rows).zip(asked.chunks(piece_rows)) {
+            if start > 0 {
+                cancel.check()?;
+            }
+            if is_of_all {
+                labels.count(piece.iter().map(|row| row - first), &mut counts);
+            } else {
+                labels.count((start..).take(piece.len()), &mut counts);
+            }
         }
         Ok((labels, counts))
     }

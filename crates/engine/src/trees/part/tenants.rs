@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, NameRef, View};
-use vicinal_types::{Result, TenantKey};
+use vicinal_types::{Cancel, Result, TenantKey};
 
 use crate::catalogue::{LiveCollection, Moments};
 use crate::handle::CollectionHandle;
@@ -25,6 +25,7 @@ pub(super) fn seen(
     handle: &CollectionHandle,
     live: &LiveCollection,
     forest: &Forest,
+    cancel: &Cancel,
 ) -> Result<Seen> {
     let mut keys = Vec::with_capacity(forest.filters.len());
     for filter in &forest.filters {
@@ -51,9 +52,9 @@ pub(super) fn seen(
             .take(ruled.as_ref().or(filter.as_ref()).map_or(0, RowFilter::memory_bytes))?;
         let compiled = match (ruled.as_ref().or(filter.as_ref()), keys) {
             (Some(filter), Some(own)) if *keys == tenants => {
-                handle.resources().compile_within(live, filter, own)
+                handle.resources().compile_within(live, filter, own, cancel)
             }
-            (filter, _) => handle.resources().compile(live, filter),
+            (filter, _) => handle.resources().compile(live, filter, cancel),
         }?;
         forest.memory.take(compiled.as_ref().map_or(0, CompiledFilter::memory_bytes))?;
         forest.memory.check_time()?;

@@ -2,11 +2,10 @@
 
 use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, options, range, rows, spec, vector};
-use crate::searches::explain::{explain, filtered};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use vicinal_engine::{Engine, EngineOptions, Search, SearchPlan, Way, Write};
+use vicinal_engine::{Engine, EngineOptions, Search, Write};
 use vicinal_storage::SimDisk;
 use vicinal_types::{
     Cancel, Clock, Column, ColumnId, Effort, IdType, IndexKind, IndexSpec, Metric, Schema,
@@ -81,47 +80,5 @@ fn the_drift_of_each_vector_column_is_told_though_learning_met_a_panic() {
         std::thread::park_timeout(Duration::from_millis(5));
     }
     assert!(!clock.is_armed.load(Ordering::SeqCst), "it did stumble");
-    engine.close();
-}
-
-/// Each query is new, and so is its filter.
-#[test]
-fn searches_that_are_alike_get_the_effort_that_they_need_also_after_a_restart() {
-    let disk = SimDisk::new(6);
-    let engine = two_columns(&disk, Arc::default());
-    let kinds: [&dyn Fn(i64) -> Search; 2] =
-        [&|id| Search::new(VectorInput::Floats(vector(id, 5).to_vec()), 1), &|id| Search {
-            k: 1,
-            ..filtered(10_000 + id, &format!("id != {}", id % 3_000))
-        }];
-    for search in kinds {
-        let search =
-            |id| Search { vector_column: "v".into(), effort: Effort::MinRecall(0.9), ..search(id) };
-        let planned = |id| {
-            let ways = explain(&engine, search(id), false).segments.remove(0).ways;
-            let way = ways.into_iter().find(|of| of.way == Way::Index).expect("there is a graph");
-            (way.reason, way.predicted.expect("it finds so much"))
-        };
-        assert!(matches!(planned(0).1.plan, SearchPlan::Index { effort: 10.. }));
-        let end = SystemClock.now() + Duration::from_secs(600);
-        let learned = (1..).find_map(|round: i64| {
-            assert!(SystemClock.now() < end, "nothing was learned");
-            for id in 17 * round + 1..17 * (round + 1) {
-                engine.search_blocking("", NAME, search(id), Cancel::never()).expect("a search");
-            }
-            std::thread::park_timeout(Duration::from_millis(50));
-            Some(planned(17 * round)).filter(|(reason, _)| reason.ends_with("like this one"))
-        });
-        let (_, learned) = learned.expect("the rounds do not end");
-        assert!(matches!(learned.plan, SearchPlan::Index { effort: ..10 }), "{learned:?}");
-        assert!(learned.recall.at_least >= 0.899, "{learned:?}");
-    }
-    engine.close();
-    drop(engine);
-    let engine = crate::fixture::open(&disk).expect("a restart");
-    let search =
-        Search { vector_column: "v".into(), effort: Effort::MinRecall(0.9), ..kinds[0](0) };
-    let ways = explain(&engine, search, false).segments.remove(0).ways;
-    assert!(ways.iter().any(|way| way.reason.ends_with("like this one")), "{ways:?}");
     engine.close();
 }

@@ -234,27 +234,26 @@ fn what_cannot_be_explained_is_refused() {
 }
 
 #[test]
-fn a_filter_that_is_often_searched_by_goes_by_what_its_queries_found() {
+fn a_filter_gets_its_bound_from_searches_among_about_as_many_rows() {
     const ASKED: i64 = 300;
     let (_, engine) = two_segments();
     let asked = |id, filter| Search { effort: Effort::MinRecall(0.9), ..filtered(id, filter) };
     let grounds = |filter| {
         let said = explain(&engine, asked(0, filter), false);
-        let way = said.segments[0].ways[0];
+        let way = said.segments[0].ways[said.segments[0].chosen];
         (way.predicted.expect("it leads there").recall.grounds, way.reason)
     };
-    let (often, once) = ("id < 3500", "id < 3501");
-    assert!(matches!(grounds(often).0, Grounds::Rows(_)), "{:?}", grounds(often));
+    let often = "id < 3500";
+    assert_eq!(grounds(often).0, Grounds::Assumed);
     for id in 0..ASKED {
         engine.search_blocking("", NAME, asked(id, often), Cancel::never()).expect("a search");
     }
     let deadline = SystemClock.now() + Duration::from_secs(600);
-    while !matches!(grounds(often).0, Grounds::Queries(128..)) {
+    while grounds("id < 3501").0 == Grounds::Assumed {
         assert!(SystemClock.now() < deadline, "{:?}", grounds(often));
         std::thread::park_timeout(Duration::from_millis(5));
     }
-    assert!(grounds(often).1.contains("under this filter"), "{:?}", grounds(often));
-    assert!(matches!(grounds(once).0, Grounds::Rows(_)), "{:?}", grounds(once));
+    assert!(!matches!(grounds("id < 1500").0, Grounds::Rows(_) | Grounds::Queries(_)));
     engine.close();
 }
 

@@ -236,7 +236,7 @@ fn queries_are_asked_again_and_what_they_taught_is_kept() {
     engine.apply_collection("", with_hnsw(20), mode, None).expect("a right declaration");
     flush(&engine);
     assert_eq!(index(&engine).index, "HNSW m=20 ef_construction=128 codes=inlined");
-    // No new queries are sent. The new index learns from those recorded for the previous one.
+    ask(Effort::MinRecall(0.9));
     wait_until_learned();
     let learned = index(&engine);
     engine.close();

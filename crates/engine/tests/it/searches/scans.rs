@@ -156,13 +156,16 @@ fn lists_lead_to_the_rows_of_a_burst_until_their_index_is_built() {
     }
     assert!(is_listed(), "{:?}", indexes());
     let (mut found, mut wanted) = (0, 0);
+    let mut scans = 0;
     for id in BURST..BURST + 50 {
         let (near, answer) = search(&engine, id, Effort::DEFAULT);
-        assert!(answer.report.distances < BURST.cast_unsigned() / 20, "{:?}", answer.report);
+        scans += usize::from(answer.report.distances >= BURST.cast_unsigned() / 20);
         let exact = search(&engine, id, Effort::Exact).0;
         found += near.iter().filter(|id| exact.contains(id)).count();
         wanted += exact.len();
     }
+    // The first rung suits 85 % of the queries, and the others may end in a scan.
+    assert!(scans <= 15, "{scans} scans");
     assert!(found * 100 >= wanted * 93, "{found} of {wanted} neighbours were found");
     flush(&engine);
     assert!(indexes()[0].starts_with("IVF_SQ8"), "{:?}", indexes());

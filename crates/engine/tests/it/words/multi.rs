@@ -183,7 +183,8 @@ impl Rig {
             right += some.iter().filter(|hit| all.contains(hit)).count();
             work = [0, 1].map(|at| work[at] + answers[at].found.report.distances);
             if let Effort::MinRecall(target) = effort {
-                assert!(answers[0].found.report.recall.expect("known").at_least >= target);
+                let told = answers[0].found.report.recall.expect("known");
+                assert!(told.expected >= target && [0.0, 1.0].contains(&told.at_least), "{told:?}");
             }
         }
         (right as f32 / (40 * K) as f32, work[0] as f32 / work[1] as f32)

@@ -16,3 +16,8 @@ pub(super) fn is_document(row: &str, member: &Member<'_>) -> bool {
     let rest = rest.and_then(|rest| rest.strip_suffix('"')?.strip_suffix(&*member.key));
     rest.is_some_and(|rest| rest.ends_with(",\"") && rest.starts_with("{\"id\":"))
 }
+
+/// Whether a row begins like those of our exports. Earlier releases have marked no JSON columns.
+pub(super) fn may_be_exported(row: &str) -> bool {
+    row.strip_prefix("{\"id\":").is_some_and(|rest| !rest.starts_with(' '))
+}

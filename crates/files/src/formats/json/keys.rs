@@ -1,6 +1,6 @@
 //! Cuts a row into its columns. Objects that wrap columns or vectors are taken apart.
 
-use super::exported::is_document;
+use super::exported::{is_document, may_be_exported};
 use super::syntax::{self, Member, holds_vector, is_numbers, items, members};
 use crate::error::shown;
 use crate::formats::table::{Field, Header};
@@ -28,6 +28,8 @@ pub(super) struct Keys {
     /// Columns inside objects and lists, like `response.data.0.embedding`.
     inner: Vec<String>,
     rows_to_search: usize,
+    /// The objects of which a note says that they were taken apart.
+    noted: Vec<String>,
 }
 
 impl Keys {
@@ -37,6 +39,7 @@ impl Keys {
             values: Vec::new(),
             fields: HashMap::new(),
             next: 0,
+            noted: Vec::new(),
             inner: options
                 .arrays
                 .iter()
@@ -82,6 +85,9 @@ impl Keys {
             {
                 self.set(key, only.value.clone())?;
             } else if may_unfold && (is_envelope || has_vectors || has_listed) {
+                if is_envelope && may_be_exported(text) {
+                    self.note_unfolding(key);
+                }
                 for Member { key: name, value } in inner {
                     let is_taken = has(&name) || name == ID && has("_id") || self.is_set(&name);
                     match &*name {
@@ -95,6 +101,15 @@ impl Keys {
             }
         }
         Ok(())
+    }
+
+    fn note_unfolding(&mut self, key: &str) {
+        if self.noted.iter().all(|noted| noted != key) {
+            self.noted.push(key.to_owned());
+            self.header.notes.push(format!(
+                "the keys within `{key}` become columns; if it was a JSON column, as in an export of an earlier release, --type {key}=json keeps it whole"
+            ));
+        }
     }
 
     /// Sets a JSON column of our own export. Only a flag that names a part of it takes it apart.

@@ -15,7 +15,7 @@ use crate::neighbors::Ranked;
 use crate::pools::Memory;
 use crate::scan::rerank;
 use crate::words::Words;
-use crate::{Neighbor, Search, Vectors, Work};
+use crate::{Found, Search, Vectors, Work};
 use vicinal_distance::RECORDS_AT_ONCE;
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
@@ -142,16 +142,22 @@ fn reranked(search: &Search<'_>) -> usize {
 }
 
 impl Graph {
-    /// The nearest `k` allowed rows, by their codes and then by the rows themselves.
+    /// How many rows are compared after a scan, for the effort of a walk.
+    pub(super) fn compared_after_scan(&self, search: &Search<'_>) -> usize {
+        let times = if self.has_lists() { EFFORT_BESIDE_LISTS } else { 1 };
+        reranked(&Search { effort: search.effort.saturating_mul(times), ..*search })
+    }
+
+    /// The nearest `k` allowed rows, by their codes and then by so many rows as the effort says.
     pub(super) fn look(
         &self,
         vectors: &Vectors,
         query: &[u8],
         search: &Search<'_>,
         Memory { own: scratch, pools, .. }: &mut Memory<'_, CodedScratch>,
-        work: &mut Work,
         cancel: &Cancel,
-    ) -> Result<Vec<Neighbor>, Stopped> {
+    ) -> Result<Found, Stopped> {
+        let work = &mut Work::default();
         let CodedScratch { values, query: prepared, rotated, views, vertices, rows, nearest } =
             scratch;
         let mut look = match (&self.codes, &self.body) {
@@ -166,8 +172,7 @@ impl Graph {
             }
             (ScanCodes::Shared(_), Body::Inlined(_)) => panic!("inlined codes come with bits"),
         };
-        let times = if self.has_lists() { EFFORT_BESIDE_LISTS } else { 1 };
-        nearest.begin(reranked(&Search { effort: search.effort.saturating_mul(times), ..*search }));
+        nearest.begin(search.effort.max(search.k));
         let offer = |rows: &[u32]| {
             cancel.check()?;
             work.estimates += rows.len() as u64;
@@ -198,7 +203,7 @@ impl Graph {
         }
         let mut neighbors = pools.results(nearest.len());
         neighbors.extend(nearest.iter().map(|found| found.neighbor()));
-        Ok(neighbors)
+        Ok(Found { neighbors, work: *work })
     }
 }
 

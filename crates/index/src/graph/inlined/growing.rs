@@ -25,7 +25,7 @@ use crate::pools::{Memory, Pools};
 use crate::range::widen;
 use crate::rivals::Rivals;
 use crate::words::zeroed;
-use crate::{Found, IndexError, Neighbor, Search, Vectors, Work};
+use crate::{Attempt, Found, IndexError, Judge, Neighbor, Search, Vectors, Work};
 use frame::Frame;
 use insert::Inserter;
 use parking_lot::Mutex;
@@ -70,6 +70,14 @@ struct Visible<'a> {
     vertices: u32,
 }
 
+/// The rows of a growing graph that a search sees.
+pub struct GrowingRows<F> {
+    /// Gives the stored bytes of a row.
+    pub row: F,
+    /// Their number. It must not exceed an earlier result of [`GrowingRecords::inserted`].
+    pub visible: u32,
+}
+
 /// A search with its parameters resolved.
 struct GrowingSearch<'a, F> {
     row: &'a F,
@@ -78,6 +86,7 @@ struct GrowingSearch<'a, F> {
     passing: usize,
     query: &'a [u8],
     search: Search<'a>,
+    judge: Option<Judge<'a>>,
     cancel: &'a Cancel,
 }
 
@@ -169,9 +178,32 @@ impl GrowingRecords {
             let allowed = search.allowed.filter(|_| passing < end);
             let k = search.k.min(passing);
             let search = Search { k, effort: search.effort.max(k), allowed, ..*search };
-            let task = GrowingSearch { row, visible, passing, query, search, cancel };
+            let task = GrowingSearch { row, visible, passing, query, search, judge: None, cancel };
             self.search_visible(&task, scratch)
         })
+    }
+
+    /// Does the work of [`attempt`](Self::attempt).
+    pub(crate) fn attempt_with<'v>(
+        &self,
+        GrowingRows { row, visible }: GrowingRows<impl Fn(u32) -> &'v [u8]>,
+        query: &[u8],
+        search: &Search<'_>,
+        judge: Judge<'_>,
+        scratch: &mut Memory<'_, GraphScratch>,
+        cancel: &Cancel,
+    ) -> Result<Attempt, Stopped> {
+        assert!(visible <= self.inserted(), "a search sees rows that were inserted");
+        let end = visible as usize;
+        let passing = search.allowed.map_or(end, |mask| mask.count_below(end));
+        if passing < search.k {
+            return Ok(Attempt::default());
+        }
+        let search = Search { allowed: search.allowed.filter(|_| passing < end), ..*search };
+        let judge = Some(judge);
+        let task = GrowingSearch { row: &row, visible, passing, query, search, judge, cancel };
+        let mut work = Work::default();
+        Ok(Attempt { neighbors: self.walked(&task, scratch, &mut work)?, work })
     }
 
     fn search_visible<'v, F: Fn(u32) -> &'v [u8]>(
@@ -221,7 +253,10 @@ impl GrowingRecords {
             },
             ..Reach::new(search.effort, search.k, task.cancel)
         };
-        let reach = reach.among(*passing, vertices as usize);
+        let reach = match task.judge {
+            Some(judge) => reach.judged(judge),
+            None => reach.among(*passing, vertices as usize),
+        };
         let rivals = search.competes.then_some(&mut **rivals);
         let reading = self.slots.read();
         let visible = Visible { reading: &reading, vertices };

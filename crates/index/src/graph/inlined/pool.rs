@@ -11,6 +11,9 @@
 //! Halfway through the walk, the query's [contrast](super::contrast) begins to multiply the effort.
 //! The factor shrinks as nearer rows are found.
 //!
+//! That is the rule for a named effort. A walk for a recall has a *beam* instead: it pauses when so many
+//! results are nearer than its next candidate. Its judge then ends it, or widens the beam.
+//!
 //! Under a filter, the walk moves from one passing vertex to the next. If few vertices pass, links
 //! between them are rare, so it also goes through non-passing vertices, the *others*. These have
 //! their own list. Only a limited number are expanded, and only if they are among the very nearest.
@@ -50,6 +53,9 @@ const OTHERS_NEAR: usize = 10;
 /// Maximum non-passing vertices expanded per kept candidate.
 const OTHERS_PER_CANDIDATE: usize = 4;
 
+/// A beam counts as an effort that is so much larger, where non-passing vertices are crossed.
+const EFFORT_OVER_BEAM: usize = 8;
+
 /// The lists, used again by the next search.
 #[derive(Debug, Default)]
 pub(super) struct Pool {
@@ -57,6 +63,8 @@ pub(super) struct Pool {
     /// How many candidates are kept.
     width: usize,
     patience: f32,
+    /// 0 for a walk that ends by its patience.
+    beam: usize,
     /// From index `first` on, the unexpanded candidates, nearest first by estimate.
     open: Vec<Ranked>,
     first: usize,
@@ -65,6 +73,9 @@ pub(super) struct Pool {
     /// Non-passing vertices to walk through, nearest first, and the number already taken.
     others: Vec<Ranked>,
     others_taken: usize,
+    /// Under a filter, the vertices that were offered, and those of them that passed.
+    pub(super) links: u64,
+    pub(super) passing_links: u64,
     /// The minimum number of results wanted, and the number of exact keys received.
     wanted: usize,
     results: usize,
@@ -84,13 +95,33 @@ impl Pool {
         let wanted = if wanted == 0 { 0 } else { wanted.max(WANTED_MIN.min(effort)) };
         (self.effort, self.wanted, self.results) = (effort, wanted, 0);
         self.changed_at = 0;
+        self.beam = 0;
         self.open.clear();
         self.closed.clear();
         self.first = 0;
         self.others.clear();
         self.others_taken = 0;
+        self.links = 0;
+        self.passing_links = 0;
         (self.rivals, self.gauge) = (None, None);
         self.multiply(1.0);
+    }
+
+    /// Lets the walk go on until it has `wanted` results, and `beam` before its next candidate. Says
+    /// whether more candidates are kept now. Their number doubles, so that this is rare.
+    pub(super) fn widen(&mut self, beam: usize, wanted: usize) -> bool {
+        let before = self.width;
+        self.beam = beam.max(1);
+        self.wanted = wanted;
+        self.effort = beam + EFFORT_OVER_BEAM;
+        self.width =
+            (beam + beam / 2 + wanted / 2).max(wanted + EFFORT_OVER_BEAM).next_power_of_two();
+        self.width > before
+    }
+
+    /// The nearest result.
+    pub(super) fn first_of_answer(&self) -> Option<Ranked> {
+        self.closed.first().copied()
     }
 
     /// Lets the key of the result at `place`, from 0, decide how hard the query is.
@@ -244,7 +275,14 @@ impl Pool {
         if self.rivals.as_ref().and_then(Rivals::end).is_some_and(|end| end < next) {
             return None;
         }
-        if self.is_out_of_patience(next, query) {
+        let is_over = match self.beam.checked_sub(1) {
+            Some(place) => {
+                self.closed.len() >= self.wanted
+                    && self.closed.get(place).is_some_and(|last| *last < next)
+            }
+            None => self.is_out_of_patience(next, query),
+        };
+        if is_over {
             return None;
         }
         self.first += 1;

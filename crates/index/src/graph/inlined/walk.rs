@@ -26,8 +26,9 @@ use crate::Work;
 use crate::ivf::IvfScratch;
 use crate::neighbors::Ranked;
 use crate::rivals::Rivals;
+use crate::search::Judge;
 use vicinal_distance::{Kernels, prefetch, prefetch_pages};
-use vicinal_types::{Cancel, Stopped};
+use vicinal_types::{Cancel, Standing, Stopped};
 
 /// Records that are read from the disk together.
 const RECORDS_READ_AHEAD: usize = 8;
@@ -49,6 +50,8 @@ pub(crate) struct GraphScratch {
     /// The vertices whose shared codes were read, and their estimates.
     met: Vec<u32>,
     estimates: Vec<f32>,
+    /// The pool has turned none of them down whose estimate is at most this.
+    kept_up_to: f32,
     visits: Visits,
     /// Candidates by estimate.
     pool: Pool,
@@ -114,6 +117,8 @@ pub(super) struct Reach<'a> {
     pub(super) sifted: &'a [u32],
     /// A walk gives up after this many vertices, because comparing with all rows is then cheaper.
     pub(super) expanded_max: u64,
+    /// Decides where the walk ends. The effort is then its first beam.
+    pub(super) judge: Option<Judge<'a>>,
     pub(super) cancel: &'a Cancel,
 }
 
@@ -136,8 +141,14 @@ impl<'a> Reach<'a> {
             sift: None,
             sifted: &[],
             expanded_max,
+            judge: None,
             cancel,
         }
+    }
+
+    /// The same walk, which only a judge ends.
+    pub(super) fn judged(self, judge: Judge<'a>) -> Self {
+        Self { judge: Some(judge), expanded_max: u64::MAX, ..self }
     }
 
     /// The equivalent reach when only `passing` of `vertices` vertices may be results. Those have
@@ -161,7 +172,7 @@ impl<'a> Reach<'a> {
     /// non-passing vertices.
     pub(super) fn farther(self, scratch: &GraphScratch) -> Option<Self> {
         let effort = self.effort.saturating_mul(FARTHER);
-        let goes_on = scratch.pool.is_surrounded() && !scratch.has_given_up;
+        let goes_on = self.judge.is_none() && scratch.pool.is_surrounded() && !scratch.has_given_up;
         goes_on.then_some(Self { effort, ..self })
     }
 }
@@ -171,6 +182,10 @@ impl GraphScratch {
     pub(super) fn begin(&mut self, vertices: usize, reach: &Reach<'_>) {
         self.visits.begin(vertices);
         self.pool.begin(reach.effort, reach.wanted);
+        if reach.judge.is_some() {
+            self.pool.widen(reach.effort, reach.wanted);
+        }
+        self.kept_up_to = f32::INFINITY;
         self.found.clear();
         (self.has_given_up, self.is_beaten) = (false, false);
     }
@@ -182,7 +197,9 @@ impl GraphScratch {
 
     /// Gives the prepared query more effort if it has less contrast than the rows.
     pub(super) fn judge(&mut self, contrast: Contrast, reach: &Reach<'_>) {
-        if let Some(gauge) = contrast.gauge(&self.query) {
+        if reach.judge.is_none()
+            && let Some(gauge) = contrast.gauge(&self.query)
+        {
             self.pool.judge(gauge, reach.neighbor - 1);
         }
     }
@@ -207,12 +224,14 @@ impl GraphScratch {
 
 impl<R: Records> Walk<'_, R> {
     /// Walks from the candidates in the scratch and leaves the results there.
-    /// `expand` gets a candidate, and the vertex that comes next.
+    /// `expand` gets a candidate, and the vertex that comes next. `refill` is called when the pool
+    /// has room for more candidates.
     #[inline]
     fn run(
         &self,
         scratch: &mut GraphScratch,
         work: &mut Work,
+        refill: impl Fn(&mut GraphScratch),
         mut expand: impl FnMut(Ranked, Option<u32>, &mut GraphScratch),
     ) -> Result<(), Stopped> {
         if let Some(without) = self.reach.without {
@@ -222,6 +241,37 @@ impl<R: Records> Walk<'_, R> {
             scratch.asked.clear();
             scratch.asked.resize(ASKED, u32::MAX);
         }
+        let mut passing_links = None;
+        let stopped = loop {
+            let stopped = self.stretch(scratch, work, &mut expand);
+            let Some(judge) = self.reach.judge.filter(|_| stopped.is_ok()) else { break stopped };
+            let pool = &mut scratch.pool;
+            if pool.links > 0 {
+                passing_links.get_or_insert(pool.passing_links as f32 / pool.links as f32);
+            }
+            let standing = Standing {
+                first: pool.first_of_answer().map_or(f32::INFINITY, Ranked::key),
+                last: pool.last_of_answer().map_or(f32::INFINITY, Ranked::key),
+                passing_links,
+                vertices: scratch.found.len() as u64,
+            };
+            let Some(beam) = judge(standing) else { break stopped };
+            if pool.widen(beam, self.reach.wanted) {
+                refill(scratch);
+            }
+        };
+        work.distances += scratch.found.len() as u64;
+        stopped
+    }
+
+    /// Expands candidates for as long as the pool gives any.
+    #[inline]
+    fn stretch(
+        &self,
+        scratch: &mut GraphScratch,
+        work: &mut Work,
+        expand: &mut impl FnMut(Ranked, Option<u32>, &mut GraphScratch),
+    ) -> Result<(), Stopped> {
         let (mut next, mut stopped) = (self.take(scratch), Ok(()));
         while let Some(candidate) = next {
             next = self.take(scratch);
@@ -238,7 +288,6 @@ impl<R: Records> Walk<'_, R> {
                 next = self.take(scratch);
             }
         }
-        work.distances += scratch.found.len() as u64;
         stopped
     }
 
@@ -307,6 +356,8 @@ impl<R: Records> Walk<'_, R> {
     fn offer(&self, (ids, keys): (&[u32], &[f32]), mut wanted: u32, pool: &mut Pool) -> u32 {
         let passing = self.passing(ids, wanted);
         if self.reach.passes.is_some() {
+            pool.links += u64::from(wanted.count_ones());
+            pool.passing_links += u64::from(passing.count_ones());
             // Under a strict filter most of these lanes are neither results nor near.
             wanted &= passing | self.at_most(keys, pool.others_bound());
         }

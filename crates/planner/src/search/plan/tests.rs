@@ -1,7 +1,7 @@
 //! Ways through segments as tables.
 
 use super::*;
-use crate::{Calibration, MachineProfile};
+use crate::{Calibration, MachineProfile, Route};
 use vicinal_types::{
     ElementType, FlatCodes, GraphParams, HnswCodes, HnswParams, IndexParams, IvfCodes, IvfParams,
     Metric, VectorType,
@@ -23,17 +23,15 @@ fn row() -> RowCost {
 
 fn planned(params: IndexParams, effort: Effort, passing: u64) -> Candidates {
     let points = &[(32, 0.90), (64, 0.97), (128, 0.99)];
-    let calibration =
-        Some(Calibration { k: 10, samples: 1_000, points, live: 0, new_rows: 0, visits: &[] });
+    let calibration = Some(Calibration { k: 10, samples: 1_000, points, visits: &[] });
     let index = Some(Indexed {
         rows: ROWS,
         params,
         has_codes: params == GRAPH,
         has_lists: false,
         calibration,
-        curves: &[],
-        filtered: None,
-        alike: None,
+        deleted: 0,
+        verdicts: None,
     });
     let segment = Segment {
         rows: ROWS,
@@ -148,15 +146,14 @@ fn codes_are_looked_at_where_a_walk_would_cost_more() {
 }
 
 #[test]
-fn codes_are_looked_at_with_more_effort_where_a_walk_costs_more() {
+fn a_search_for_a_recall_may_walk_or_look_at_codes() {
     let all = planned(GRAPH, Effort::MinRecall(0.8), ROWS / 5);
     assert_eq!(ways(&all), [Way::Index, Way::Codes, Way::Survivors]);
     let [walk, codes, _] = all.all() else { panic!("three ways") };
     let of = |way: &Candidate| way.predicted.expect("both lead there");
     let (walk, codes) = (of(walk), of(codes));
-    let SearchPlan::Index { effort } = codes.plan else { panic!("{codes:?}") };
-    assert!(looks_at_codes(effort, ROWS, ROWS / 5) && !looks_at_codes(effort - 1, ROWS, ROWS / 5));
-    assert!(codes.recall.at_least >= walk.recall.at_least);
+    let routes = [walk, codes].map(|way| way.climb.expect("it is for a recall").ladder.group.route);
+    assert_eq!(routes, [Route::Walk, Route::Codes]);
     assert_eq!(all.best().cost.nanos, codes.cost.nanos.min(walk.cost.nanos));
     // An explicit effort is used as given.
     let named = planned(GRAPH, Effort::Candidates(20), ROWS / 5);
@@ -206,4 +203,26 @@ fn rows_that_a_graph_lacks_add_to_its_cost_until_a_scan_is_cheaper() {
     assert_eq!(nanos(770, 0), nanos(0, 0) + Cost::of_scan(770, row()).nanos);
     assert!((nanos(0, 0) + 1..nanos(20_000, 0)).contains(&nanos(0, 20_000)));
     assert_eq!(with(ROWS, 0).plan, SearchPlan::Scan);
+}
+
+#[test]
+fn a_named_effort_is_taken_at_its_word_and_has_the_recall_of_rows_without_a_bound() {
+    for (named, effort, expected) in [(5, 10, 0.90), (48, 48, 0.935), (200, 200, 0.99)] {
+        let best = planned(GRAPH, Effort::Candidates(named), ROWS).best();
+        assert_eq!((best.plan, best.climb), (SearchPlan::Index { effort }, None));
+        assert!((best.recall.expected - expected).abs() < 1e-5 && best.recall.at_least == 0.0);
+    }
+    assert_eq!(chosen(&planned(LISTS, Effort::Candidates(158), ROWS)), Way::Scan);
+}
+
+#[test]
+fn without_audits_no_plan_has_a_bound_and_more_recall_never_takes_less_effort() {
+    for params in [GRAPH, HNSW] {
+        let nanos = [0.5, 0.8, 0.9, 0.95, 0.97].map(|asked| {
+            let best = planned(params, Effort::MinRecall(asked), ROWS).best();
+            assert_eq!(best.recall, Recall::assumed(asked));
+            best.cost.nanos
+        });
+        assert!(nanos.is_sorted() && nanos[0] < nanos[4], "{nanos:?}");
+    }
 }

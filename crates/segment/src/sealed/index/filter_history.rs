@@ -1,24 +1,20 @@
 //! Statistics of searches among the rows of a segment that pass a filter.
 //!
-//! Many collections are searched with the same few filters again and again. Filters differ in
-//! difficulty more than a sample of synthetic filters can show. So the recall of users' queries is
-//! learned for each filter. The data that an index derives from the passing rows is also computed
-//! only once. Both are dropped with the cached rows.
+//! Many collections are searched with the same few filters again and again. The data that an index
+//! derives from the passing rows is then computed only once. It is dropped with the cached rows.
 
 use super::BuiltIndex;
 use crate::attachments::Attachments;
-use crate::recalls::{AskedCurve, Recalls};
-use arc_swap::{ArcSwap, Guard};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use vicinal_index::KnownRows;
-use vicinal_types::{Bitmap, ColumnId, Density, IndexParams};
+use vicinal_types::{Bitmap, Density};
 
 /// Searches with a filter before its queries are worth remembering. Most filters are used once.
 const SEARCHES_MIN: u32 = 64;
 
-/// For this many searches after `SEARCHES_MIN`, all queries are remembered so that recall is
-/// learned quickly. After that, only a sample is.
+/// For this many searches after `SEARCHES_MIN`, all queries are remembered so that a trial of
+/// an index soon has enough. After that, only a sample is.
 const SEARCHES_NEW: u32 = 512;
 
 /// Which queries by a filter are worth remembering.
@@ -61,15 +57,6 @@ pub struct FilterHistory {
     spent: AtomicU64,
     weighed_at: AtomicU64,
     is_building: AtomicBool,
-    /// At most one for each vector column and kind of index.
-    by_index: ArcSwap<Vec<OfIndex>>,
-}
-
-#[derive(Clone, Debug)]
-struct OfIndex {
-    column: ColumnId,
-    params: IndexParams,
-    recalls: Arc<Recalls>,
 }
 
 impl FilterHistory {
@@ -83,7 +70,6 @@ impl FilterHistory {
             spent: AtomicU64::new(0),
             weighed_at: AtomicU64::new(0),
             is_building: AtomicBool::new(false),
-            by_index: ArcSwap::default(),
         }
     }
 
@@ -155,56 +141,11 @@ impl FilterHistory {
     fn is_often(&self) -> bool {
         self.searches.load(Ordering::Relaxed) > SEARCHES_MIN
     }
-
-    /// The recall curve of users' queries on an index. Empty until there were enough queries.
-    pub fn curve(&self, column: ColumnId, params: IndexParams) -> AskedCurve {
-        let all = self.by_index.load();
-        find(&all, column, params).map_or_else(|| Guard::from_inner(None), |of| of.recalls.curve())
-    }
-
-    /// The recall statistics that users' queries on an index are added to.
-    pub fn recalls(&self, column: ColumnId, params: IndexParams) -> Arc<Recalls> {
-        let new = OfIndex { column, params, recalls: Arc::new(Recalls::of_filter()) };
-        let before = self.by_index.rcu(|all| {
-            let mut all = Vec::clone(all);
-            if find(&all, column, params).is_none() {
-                all.push(new.clone());
-            }
-            all
-        });
-        let known = find(&before, column, params).map(|of| Arc::clone(&of.recalls));
-        known.unwrap_or(new.recalls)
-    }
-}
-
-fn find(all: &[OfIndex], column: ColumnId, params: IndexParams) -> Option<&OfIndex> {
-    all.iter().find(|of| of.column == column && of.params == params)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use vicinal_index::Neighbor;
-
-    #[test]
-    fn each_index_has_its_own() {
-        let found = FilterHistory::new(Arc::new(Bitmap::full(1)));
-        let (flat, column) = (IndexParams::Flat, ColumnId(1));
-        let learn = |column| {
-            let truth = [Neighbor { row: 0, key: 0.0 }];
-            for _ in 0..128 {
-                let asked = found.recalls(column, flat).ask::<()>(&truth, |_| Ok(truth.to_vec()));
-                asked.expect("found");
-            }
-        };
-        assert!(found.curve(column, flat).is_none());
-        learn(column);
-        assert!(found.curve(column, flat).is_some());
-        assert!(found.curve(ColumnId(2), flat).is_none());
-        learn(ColumnId(2));
-        assert_eq!(found.recalls(column, flat).queries(), 128.0);
-        assert_eq!(found.by_index.load().len(), 2);
-    }
 
     #[test]
     fn an_index_is_weighed_when_more_was_spent_and_built_by_one() {

@@ -5,12 +5,12 @@
 //! partial index. Here it is built automatically when it pays off. It lives in memory and is
 //! dropped with the cached filter result.
 
+use crate::auditor::Auditor;
 use crate::index_copies::HotIndex;
-use crate::recalls::{AskedCurve, Recalls};
 use crate::sealed::SealedView;
-use vicinal_index::{Found, Index, Scratch, Search, SearchError, Vectors, truths};
-use vicinal_planner::{Calibration, Indexed};
-use vicinal_types::{Bitmap, Cancel, RecallCurve};
+use vicinal_index::{Index, Neighbor, Vectors};
+use vicinal_planner::{Calibration, Indexed, Verdicts};
+use vicinal_types::{Bitmap, RecallCurve};
 
 /// The index is rebuilt when more than one in this many of its rows are deleted.
 const GONE_ONE_IN: u64 = 5;
@@ -28,8 +28,8 @@ pub struct PartialIndex {
     deleted_count: u32,
     /// The recall curves measured when the index was built.
     curves: Vec<RecallCurve>,
-    /// The recall of users' queries since the index was built.
-    pub recalls: Recalls,
+    /// Tells searches for a recall where to end.
+    pub auditor: Auditor,
 }
 
 impl PartialIndex {
@@ -42,8 +42,8 @@ impl PartialIndex {
         deleted_count: u32,
         curves: Vec<RecallCurve>,
     ) -> Self {
-        let (rows, recalls) = (own.iter().collect(), Recalls::of_filter());
-        Self { index, vectors, own, rows, deleted_count, curves, recalls }
+        let rows = own.iter().collect();
+        Self { index, vectors, own, rows, deleted_count, curves, auditor: Auditor::default() }
     }
 
     /// Whether it has the rows that a view of its segment has, and few others. Rows that were
@@ -71,9 +71,9 @@ impl PartialIndex {
         self.index.index()
     }
 
-    /// The recall curve of users' queries.
-    pub fn asked_curve(&self) -> AskedCurve {
-        self.recalls.curve()
+    /// Its rows, in its own order.
+    pub fn vectors(&self) -> &Vectors {
+        &self.vectors
     }
 
     /// How many rows it has.
@@ -88,17 +88,12 @@ impl PartialIndex {
     }
 
     /// Describes the index for the planner.
-    pub fn indexed<'a>(&'a self, asked: &'a AskedCurve) -> Indexed<'a> {
-        let curve = asked.as_deref().or(self.curves.first());
+    pub fn indexed<'a>(&'a self, verdicts: &'a Verdicts) -> Indexed<'a> {
         Indexed {
-            rows: self.rows.len() as u64,
-            params: self.index.index().params(),
             has_codes: false,
-            has_lists: false,
-            calibration: curve.map(Calibration::of),
-            curves: &[],
-            filtered: None,
-            alike: None,
+            calibration: self.curves.first().map(Calibration::of),
+            verdicts: Some(verdicts),
+            ..Indexed::new(self.index().params(), self.rows.len() as u64)
         }
     }
 
@@ -108,43 +103,9 @@ impl PartialIndex {
         Some(places_of(&self.own, there))
     }
 
-    /// The nearest rows, numbered as in the segment. A mask uses the index's own numbering.
-    ///
-    /// # Errors
-    /// The errors of [`Index::search`](vicinal_index::Index::search).
-    pub fn search(
-        &self,
-        query: &[u8],
-        search: &Search<'_>,
-        scratch: &mut Scratch,
-        cancel: &Cancel,
-    ) -> Result<Found, SearchError> {
-        let index = self.index.index();
-        let mut found = index.search(&self.vectors, query, search, scratch, cancel)?;
-        found.neighbors.iter_mut().for_each(|found| found.row = self.rows[found.row as usize]);
-        Ok(found)
-    }
-
-    /// Learns the recall of searches from the filter's queries, which are stored contiguously.
-    /// Returns how many queries have contributed so far.
-    ///
-    /// # Errors
-    /// As [`search`](Self::search).
-    pub fn learn(
-        &self,
-        queries: &[u8],
-        scratch: &mut Scratch,
-        cancel: &Cancel,
-    ) -> Result<f32, SearchError> {
-        let (k, row_bytes) = (Recalls::K as usize, self.vectors.vector_type().row_bytes());
-        let truths = truths(&self.vectors, queries, k, None, cancel)?;
-        for (query, truth) in queries.chunks_exact(row_bytes).zip(&truths) {
-            self.recalls.ask(truth, |effort| {
-                let search = Search::new(k, effort);
-                self.search(query, &search, scratch, cancel).map(|found| found.neighbors)
-            })?;
-        }
-        Ok(self.recalls.queries())
+    /// Gives rows of the index their numbers in the segment.
+    pub(crate) fn renumber(&self, found: &mut [Neighbor]) {
+        found.iter_mut().for_each(|found| found.row = self.rows[found.row as usize]);
     }
 }
 

@@ -96,3 +96,19 @@ async fn the_audit_log_names_all_that_history_and_snapshots_act_on() {
         ]
     );
 }
+
+#[tokio::test]
+async fn the_audit_log_names_what_a_reader_meant_to_erase_90() {
+    let it = Guarded::start(Arc::new(SystemClock), |_| ()).await;
+    let key = it.key("plain", &[on(Right::Read, "*")]).await;
+    it.with_key(&key).await.collection("docs").erase().await.unwrap_err();
+    let request = json!({ "database": "trial", "collection": "crm" });
+    it.server.web().key(&key).rpc("History/Erase", request).await.fails(403, "manage");
+    // A change is answered only when all earlier lines are written.
+    it.admin.drop_key("plain").await.unwrap();
+    let lines = audit::lines(&it.server.directory.path().join("data/audit"));
+    for object in ["default/docs", "trial/crm"] {
+        let line = format!("key:plain History.Erase PERMISSION_DENIED {object}");
+        assert!(lines.contains(&line), "{lines:?}");
+    }
+}

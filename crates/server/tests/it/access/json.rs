@@ -295,3 +295,43 @@ async fn a_plain_port_for_metrics_is_no_way_around_certificates() {
     server.web().send("GET /v1/collections", "").await.fails(403, "client certificate");
     assert_eq!(server.http("/metrics").await.0, 200);
 }
+
+#[tokio::test]
+async fn a_tool_runs_for_a_caller_who_has_waited_as_told_90() {
+    let by_requests = v1::KeyLimits { requests_per_s: Some(1.0), ..Default::default() };
+    let by_bytes = v1::KeyLimits { bytes_per_s: Some(100.0), ..Default::default() };
+    // Without limits of the key, the collection has them.
+    for limits in [Some(by_requests), Some(by_bytes), None] {
+        let clock = Arc::new(TestClock::default());
+        let it = Guarded::start(clock.clone(), |config| {
+            config.mcp.enabled = true;
+            let requests_per_s = limits.is_none().then_some(1.0);
+            let quota = vicinal_types::Quota { requests_per_s, ..Default::default() };
+            config.quotas.collections.insert("slow".to_owned(), quota);
+        })
+        .await;
+        let key = async |request| it.server.web().key(&it.admin.create_key(request).await.unwrap());
+        let vectors = json!({ "vectors": declaration()["vectors"] });
+        key(super::new_key("maker", "admin")).await.declare("slow", vectors).await;
+        clock.advance(Duration::from_secs(10));
+        let web = key(v1::CreateKeyRequest { limits, ..super::new_key("agent", "reader") }).await;
+        for tool in ["count", "describe_collection", "describe_collection", "count"] {
+            let arguments = json!({ "collection": "slow" });
+            web.tool(tool, arguments.clone()).await.unwrap();
+            let params = json!({ "name": tool, "arguments": arguments });
+            let call =
+                json!({ "jsonrpc": "2.0", "id": "x", "method": "tools/call", "params": params });
+            let refusal = web.send("POST /mcp", call.to_string()).await;
+            let answer = vicinal_types::parse_json(&refusal.bytes).unwrap();
+            assert_eq!(answer["id"], "x", "{answer}");
+            let fields = if limits.is_some() {
+                assert_eq!((refusal.status, &answer["error"]["code"]), (429, &json!(-32_000)));
+                &answer["error"]["data"]
+            } else {
+                &answer["result"]["_meta"]["vicinal/error"]
+            };
+            assert_eq!(fields["reason"], "RATE_LIMITED", "{answer}");
+            clock.advance(Duration::from_millis(fields["retry_after_ms"].as_u64().unwrap()));
+        }
+    }
+}

@@ -1,11 +1,14 @@
-//! Holds the fields of all requests for searches against `fields.txt`, which says for each what grows it.
+//! Holds the fields of all searches and aggregations against `fields.txt`, which says for each what grows it.
 
+use super::groups;
 use super::shape::MAXIMA;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The requests of gRPC and of the short paths. Those of MCP and of Milvus' protocol become these.
-const REQUESTS: [&str; 6] = [
+const REQUESTS: [&str; 8] = [
+    "vicinal.v1.AggregateRequest",
+    "AggregateRequest",
     "vicinal.v1.SearchRequest",
     "vicinal.v1.SearchBatchRequest",
     "vicinal.v1.ExplainRequest",
@@ -73,7 +76,9 @@ fn every_field_of_a_search_has_a_maximum_or_a_reason_for_none_90() {
     {
         let (kind, fields) = line.split_once(": ").expect("a kind, and its fields");
         assert!(
-            EXCUSES.contains(&kind) || MAXIMA.iter().any(|maximum| maximum.name == kind),
+            EXCUSES.contains(&kind)
+                || kind == groups::NAME
+                || MAXIMA.iter().any(|maximum| maximum.name == kind),
             "`{kind}` is no maximum"
         );
         known.extend(fields.split(' ').map(str::to_owned));

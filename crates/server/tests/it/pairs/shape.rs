@@ -13,7 +13,7 @@ use vicinal_types::limits::{
 const BODY_BYTES_MAX: usize = 2 << 20;
 
 /// No request meets it, however busy the machine is.
-const TIMEOUT_MS: u32 = 600_000;
+pub(super) const TIMEOUT_MS: u32 = 600_000;
 
 /// The columns that only have long names and defaults.
 const SPARE_COLUMNS: usize = 240;
@@ -307,8 +307,12 @@ fn long_name(number: usize) -> String {
 }
 
 fn post(verb: &str, body: &str) -> String {
+    post_to(&format!("c/{verb}"), body)
+}
+
+pub(super) fn post_to(path: &str, body: &str) -> String {
     format!(
-        "POST /v1/collections/c/{verb} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",
+        "POST /v1/collections/{path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",
         body.len()
     )
 }

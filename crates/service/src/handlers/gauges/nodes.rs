@@ -4,9 +4,10 @@ use std::fmt::Display;
 use vicinal_engine::{ClusterStatus, NodeState, ShardStatus};
 use vicinal_observe::Scrape;
 use vicinal_transport::Peers;
+use vicinal_types::node_name;
 
 /// The cluster as this node sees it. Only its own replicas get series, so that the number of
-/// series does not grow with the square of the nodes.
+/// series does not grow with the shards of other nodes.
 pub(super) fn cluster(scrape: &mut Scrape, status: &ClusterStatus) {
     scrape.count("vicinal_node", &[], status.node.0);
     for (name, state) in [
@@ -17,6 +18,15 @@ pub(super) fn cluster(scrape: &mut Scrape, status: &ClusterStatus) {
     ] {
         let count = status.nodes.iter().filter(|node| node.state == state).count();
         scrape.count("vicinal_cluster_nodes", &[("state", &name)], count as u64);
+    }
+    for node in &status.nodes {
+        let name = node_name(&node.contact.peer_address);
+        let is_away = node.state == NodeState::Away;
+        scrape.count(
+            "vicinal_node_away",
+            &[("peer", &node.node), ("peer_name", &name)],
+            is_away.into(),
+        );
     }
     let shards =
         |is_meant: fn(&&ShardStatus) -> bool| status.shards.iter().filter(is_meant).count() as u64;

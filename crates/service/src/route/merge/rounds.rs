@@ -7,7 +7,7 @@ use std::time::Duration;
 use prost::Message as _;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, Rounds, Search, TreeAnswer};
+use vicinal_engine::{CollectionHandle, Rounds, Search, SearchMemory, TreeAnswer};
 use vicinal_types::{Result, ScalarValue};
 
 use super::columns::{self, Block};
@@ -34,7 +34,7 @@ pub(super) async fn of_trees(
         let mut answers = ask(inquiry.clone()).await?;
         let replies = Vec::from_iter(answers.iter_mut().map(Found::take_reply));
         hear(&mut rounds, &Vec::from_iter(replies.iter().map(Vec::as_slice)))?;
-        memory.take(answers.iter().map(|found| found.batch.encoded_len()).sum())?;
+        charge(&answers, &memory)?;
         heard.push(answers);
     }
     match inquiry.explain {
@@ -51,6 +51,7 @@ pub(super) async fn of_groups(
     first: Vec<Found>,
     mut inquiry: Inquiry,
     ask: &Ask<'_, Inquiry>,
+    memory: &SearchMemory,
 ) -> Result<Found> {
     let mut rounds = collection.rounds_of_groups(search, first[0].batch.results.len())?;
     let keys_out = |keys: Vec<Option<ScalarValue>>| v1::GroupKeys {
@@ -66,8 +67,15 @@ pub(super) async fn of_groups(
         };
         (inquiry.batch.offset, inquiry.batch.only_groups) =
             (0, keys.into_iter().map(keys_out).collect());
-        heard.push(ask(inquiry.clone()).await?);
+        let answers = ask(inquiry.clone()).await?;
+        charge(&answers, memory)?;
+        heard.push(answers);
     }
+}
+
+/// Charges the answers of the parts. Until then only the limit of a message bounds each.
+pub(super) fn charge(answers: &[Found], memory: &SearchMemory) -> Result<()> {
+    memory.take(answers.iter().map(|found| found.batch.encoded_len()).sum())
 }
 
 /// Takes the replies to a round. If that is long, other requests go on with another thread.

@@ -8,8 +8,9 @@ use super::reports::report;
 use super::{explain, lines, malformed, rounds, tenants};
 use crate::convert::{self, Asked, Found, Inquiry};
 use crate::route::read::Ask;
+use prost::Message as _;
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, MergedPage, merge_hits, merge_pages};
+use vicinal_engine::{CollectionHandle, MergedPage, SearchMemory, merge_hits, merge_pages};
 use vicinal_types::{Cancel, Nearer, Result, limits};
 
 /// Answers a search, a batch or the question for a plan. `ask` has all parts answer.
@@ -41,17 +42,19 @@ pub(crate) async fn search(
         (first.batch.k, first.batch.offset) = (all, 0);
     }
     let answers = ask(first).await?;
+    let memory = collection.search_memory(cancel.clone());
+    rounds::charge(&answers, &memory)?;
     match groups {
         _ if inquiry.explain.is_some() => {
             Ok(Found::of_plan(explain::merge(&inquiry.batch, answers)))
         }
-        Some(search) => rounds::of_groups(collection, search, answers, inquiry, ask).await,
-        None => merge(&inquiry, &answers),
+        Some(search) => rounds::of_groups(collection, search, answers, inquiry, ask, &memory).await,
+        None => merge(&inquiry, &answers, &memory),
     }
 }
 
 /// The nearest rows of each query, or the next rows of a walk.
-fn merge(inquiry: &Inquiry, answers: &[Found]) -> Result<Found> {
+fn merge(inquiry: &Inquiry, answers: &[Found], memory: &SearchMemory) -> Result<Found> {
     let (k, offset, first) =
         (inquiry.batch.k as usize, inquiry.batch.offset as usize, &answers[0].batch);
     let nearer = v1::Nearer::read(first.nearer)?.unwrap_or(Nearer::Lower);
@@ -71,7 +74,11 @@ fn merge(inquiry: &Inquiry, answers: &[Found]) -> Result<Found> {
                 hits.iter().map(|hits| convert::part_hits_in(hits)).collect::<Result<Vec<_>>>()?;
             merge_hits(&parts, nearer, k, offset)?
         };
-        merged.batch.results.push(take(&hits, &rows)?);
+        let nearest = take(&hits, &rows)?;
+        if inquiry.is_batch {
+            memory.take(size_of::<v1::Hits>() + nearest.encoded_len())?;
+        }
+        merged.batch.results.push(nearest);
     }
     (merged.batch.nearer, merged.batch.report) = (first.nearer, Some(report));
     merged.batch.missing_rows = lines(answers.iter().map(|found| &found.batch.missing_rows));

@@ -377,3 +377,27 @@ fn every_part_has_its_own_view_number_and_unknown_shards_are_refused() {
     let error = rig::count(&rig.whole.clone().part(&[ShardId::default()]), Default::default());
     assert_eq!(error.expect_err("no such shard").kind(), ErrorKind::Unavailable);
 }
+
+#[test]
+fn the_parts_of_a_plain_search_are_charged_90() {
+    let rig = Rig::new(IdType::Int64);
+    let search = |group_by: &str, padding: usize| {
+        let request = v1::SearchRequest { group_by: group_by.into(), ..nearest("v", 3) };
+        run(&rig, Inquiry::of_search(request), |inquiry| {
+            let mut found = rig::search(&rig.cuts[2][0], inquiry)?;
+            found.batch.missing_rows.push("a".repeat(padding));
+            Ok(vec![found])
+        })
+    };
+    search("", 1 << 20).expect("there is room");
+    // Other searches hold all that searches may have.
+    let others = [(); 3].map(|()| rig.whole.search_memory(vicinal_types::Cancel::never()));
+    for memory in &others {
+        while memory.take(32 << 20).is_ok() {}
+    }
+    for group_by in ["", "word"] {
+        search(group_by, 1).expect("a small one is never refused");
+        let error = search(group_by, 1 << 20).expect_err("no room");
+        assert_eq!(error.reason(), vicinal_types::Reason::MemoryFull);
+    }
+}

@@ -9,9 +9,9 @@ use crate::route::read::Read;
 use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::Duration;
-use vicinal_engine::ShardRoute;
+use vicinal_engine::{SearchMemory, ShardRoute};
 use vicinal_gate::ForwardHeader;
-use vicinal_types::{NodeId, Result, ShardId, Stopped};
+use vicinal_types::{Cancel, NodeId, Result, ShardId, Stopped};
 
 /// How often a waiting read looks whether its nodes are still there.
 const LOOK: Duration = Duration::from_millis(50);
@@ -20,6 +20,9 @@ const LOOK: Duration = Duration::from_millis(50);
 /// rest. If there are more than this, they go together.
 const APART_MAX: usize = 16;
 
+/// Answers that take more memory need over a millisecond to be merged.
+const LARGE_BYTES: usize = 256 << 10;
+
 pub(super) struct Attempts<'a, Q: Read> {
     reading: &'a Reading<'a>,
     request: &'a Q,
@@ -27,6 +30,9 @@ pub(super) struct Attempts<'a, Q: Read> {
     /// Dropping one cancels its request.
     under_way: Vec<Attempt<'a, Q::Answer>>,
     answers: Vec<Q::Answer>,
+    /// The memory of the answers, and the budget that it is charged to.
+    answers_bytes: usize,
+    memory: Option<SearchMemory>,
 }
 
 /// One request to one node. A hedge has the same shards and the same start as its original.
@@ -40,11 +46,23 @@ struct Attempt<'a, A> {
 
 impl<'a, Q: Read> Attempts<'a, Q> {
     pub(super) fn new(reading: &'a Reading<'a>, request: &'a Q, extent: Extent) -> Self {
-        Self { reading, request, extent, under_way: Vec::new(), answers: Vec::new() }
+        Self {
+            reading,
+            request,
+            extent,
+            under_way: Vec::new(),
+            answers: Vec::new(),
+            answers_bytes: 0,
+            memory: None,
+        }
     }
 
     pub(super) fn are_over(&self) -> bool {
         self.under_way.is_empty() && !self.reading.open.lock().is_open()
+    }
+
+    pub(super) fn are_large(&self) -> bool {
+        self.answers_bytes > LARGE_BYTES
     }
 
     pub(super) fn into_answers(self) -> Vec<Q::Answer> {
@@ -204,6 +222,11 @@ impl<'a, Q: Read> Attempts<'a, Q> {
                 if reading.policy.is_hedged {
                     let took = reading.elapsed().saturating_sub(start);
                     router.hedges.note((reading.collection.id, reading.policy.kind), took);
+                }
+                self.answers_bytes += Q::part_bytes(&answer);
+                if self.are_large() {
+                    let budget = || reading.collection.search_memory(Cancel::never());
+                    self.memory.get_or_insert_with(budget).set(self.answers_bytes)?;
                 }
                 self.answers.push(answer);
                 return Ok(());

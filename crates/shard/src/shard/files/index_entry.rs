@@ -1,12 +1,13 @@
-//! An index in the manifest: its file, its recall curves, and what queries have taught it.
+//! An index in the manifest: its file, its recall curve and its ledger.
 
 use crate::document::Later;
 use serde::{Deserialize, Serialize};
-use vicinal_planner::Learned;
-use vicinal_segment::LearnedKind;
+use vicinal_index::Index;
+use vicinal_planner::{Cell, Class, Learned, Ledger, RUNGS, Tally};
+use vicinal_segment::BuiltIndex;
 use vicinal_types::{Among, ColumnId, RecallCurve};
 
-/// Neighbours and queries of the first curve in version 0.1.0, which did not write them down.
+/// Neighbours and queries of the curve in version 0.1.0, which did not write them down.
 const FIRST_SAMPLE: (u32, u32) = (10, 256);
 
 /// An index over a column of a segment.
@@ -16,225 +17,195 @@ pub(crate) struct IndexEntry {
     pub(crate) file: u64,
     /// Effort and recall@10 in millionths, among all rows.
     calibration: Vec<(u32, u32)>,
-    /// The neighbour and query counts of the first curve. Defaults to [`FIRST_SAMPLE`].
+    /// The neighbour and query counts of the curve. Defaults to [`FIRST_SAMPLE`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sample: Option<(u32, u32)>,
     /// The visit counts of the curve's searches, in tenths.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     visits: Vec<u64>,
-    /// The curves of other kinds of searches.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    curves: Vec<CurveEntry>,
-    /// The results learned from users' queries, if any.
+    /// How users' queries fare on the curve, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     learned: Option<LearnedEntry>,
-    /// The same for other kinds of searches.
+    /// Earlier releases ignore it, and have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    kinds: Vec<KindEntry>,
+    ledger: Vec<ClassEntry>,
+    /// Further curves that earlier releases go by. They are only handed on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    curves: Vec<serde_json::Value>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    kinds: Vec<serde_json::Value>,
     #[serde(flatten)]
     later: Later,
 }
 
-/// A [`LearnedKind`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct KindEntry {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    filter: Option<(u64, u32)>,
-    curve: CurveEntry,
-}
-
-/// The results learned from users' queries on an index, in thousandths.
+/// A [`Learned`], in thousandths.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct LearnedEntry {
     queries: u64,
-    /// The missed neighbours at each point of the first curve.
     missed: Vec<u64>,
-    /// Visits relative to those measured with rows as queries. Older manifests lack this, which
-    /// means equally many.
+    /// Only earlier releases go by it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     visited: Option<u64>,
 }
 
-/// A measured recall curve of an index.
+/// One class of a [`Ledger`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct CurveEntry {
-    k: u32,
-    /// The percentage of rows that passed, either scattered or in clumps. If neither is set, all
-    /// rows passed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    strewn: Option<u8>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    clumps: Option<u8>,
-    queries: u32,
-    /// Effort and recall in millionths.
-    points: Vec<(u32, u32)>,
-    /// The visit counts of the curve's searches, in tenths.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    visits: Vec<u64>,
+struct ClassEntry {
+    /// See [`Class::numbers`].
+    class: [i8; 7],
+    /// For each rung the visits, and then in hundredths what rows and what queries have had: audits,
+    /// rows owed and rows missed. The last cell stands for all higher rungs.
+    cells: Vec<[u64; 7]>,
 }
 
 impl IndexEntry {
-    /// An index with its measured curves. The first curve is recall@10 among all rows.
-    pub(crate) fn new(column: ColumnId, file: u64, curves: &[RecallCurve]) -> Self {
-        let sample = curves.first().map(|first| (first.k, first.queries));
-        let mut curves = curves.iter().map(CurveEntry::new);
-        let (calibration, visits) =
-            curves.next().map_or_else(Default::default, |first| (first.points, first.visits));
-        let (curves, learned, later) = (curves.collect(), None, Later::new());
-        Self {
-            column,
+    /// The entry of an index that lies in a file.
+    pub(crate) fn new(file: u64, built: &BuiltIndex) -> Self {
+        let curve = built.curves.first();
+        let visits = curve.iter().flat_map(|curve| &curve.visits);
+        let mut entry = Self {
+            column: built.column,
             file,
-            calibration,
-            sample,
-            visits,
-            curves,
-            learned,
+            calibration: calibration(built),
+            sample: curve.map(|curve| (curve.k, curve.queries)),
+            visits: visits.map(|visits| whole(*visits, 10.0)).collect(),
+            learned: None,
+            ledger: Vec::new(),
+            curves: Vec::new(),
             kinds: Vec::new(),
-            later,
-        }
+            later: Later::new(),
+        };
+        entry.learn(built);
+        entry
     }
 
-    /// The results learned from users' queries.
-    pub(crate) fn learned(&self) -> Learned {
-        self.learned.as_ref().map_or_else(Learned::default, |learned| Learned {
+    /// Whether it has the curve of an index. One that has replaced that index has another.
+    pub(crate) fn has_curve_of(&self, built: &BuiltIndex) -> bool {
+        !built.is_interim && self.calibration == calibration(built)
+    }
+
+    /// Takes what the audits of its index have shown so far.
+    pub(crate) fn learn(&mut self, built: &BuiltIndex) {
+        let Learned { queries, missed } = built.learned();
+        let missed = missed.iter().map(|missed| whole(*missed, 1e3)).collect();
+        self.learned = (queries > 0.0).then(|| LearnedEntry {
+            queries: whole(queries, 1e3),
+            missed,
+            visited: None,
+        });
+        self.ledger = encode(&built.auditor.ledger());
+    }
+
+    /// The index of its file, with all that is known about it.
+    pub(crate) fn built(&self, index: Index, file_bytes: u64) -> BuiltIndex {
+        let learned = self.learned.as_ref().map_or_else(Learned::default, |learned| Learned {
             queries: learned.queries as f64 / 1e3,
             missed: learned.missed.iter().map(|missed| *missed as f64 / 1e3).collect(),
-            visited: learned.visited.unwrap_or(learned.queries) as f64 / 1e3,
-        })
+        });
+        let built = BuiltIndex::new(self.column, index, self.curves(), learned, file_bytes);
+        built.auditor.amend(|ledger| *ledger = decode(&self.ledger));
+        built
     }
 
-    /// What other kinds of searches have taught.
-    pub(crate) fn kinds(&self) -> Vec<LearnedKind> {
-        let kind = |of: &KindEntry| LearnedKind { filter: of.filter, curve: of.curve.curve() };
-        self.kinds.iter().map(kind).collect()
-    }
-
-    /// Stores the results learned from users' queries.
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "sums of some hundreds, not negative"
-    )]
-    pub(crate) fn learn(&mut self, learned: &Learned, kinds: &[LearnedKind]) {
-        let kind =
-            |of: &LearnedKind| KindEntry { filter: of.filter, curve: CurveEntry::new(&of.curve) };
-        self.kinds = kinds.iter().map(kind).collect();
-        let thousandths = |number: f64| (number * 1e3).round() as u64;
-        let missed = learned.missed.iter().copied().map(thousandths).collect();
-        let queries = thousandths(learned.queries);
-        let visited = Some(thousandths(learned.visited));
-        self.learned = (queries > 0).then_some(LearnedEntry { queries, missed, visited });
-    }
-
-    /// The measured curves, in their original order.
+    /// The measured curve, if there is one.
     pub(crate) fn curves(&self) -> Vec<RecallCurve> {
         if self.calibration.is_empty() {
             return Vec::new();
         }
         let (k, queries) = self.sample.unwrap_or(FIRST_SAMPLE);
-        let first = RecallCurve {
+        let points =
+            self.calibration.iter().map(|(effort, recall)| (*effort, *recall as f32 / 1e6));
+        let visits = self.visits.iter().map(|tenths| *tenths as f32 / 10.0).collect();
+        vec![RecallCurve {
             k,
             among: Among::All,
             queries,
             live: 0,
-            points: recalls(&self.calibration),
-            visits: visits(&self.visits),
-        };
-        std::iter::once(first).chain(self.curves.iter().map(CurveEntry::curve)).collect()
-    }
-}
-
-impl CurveEntry {
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "a recall is between 0 and 1"
-    )]
-    fn new(curve: &RecallCurve) -> Self {
-        let millionths = |recall: f32| (f64::from(recall) * 1e6).round() as u32;
-        let points = curve.points.iter().map(|(effort, recall)| (*effort, millionths(*recall)));
-        let (strewn, clumps) = match curve.among {
-            Among::All => (None, None),
-            Among::Strewn(percent) => (Some(percent), None),
-            Among::Clumps(percent) => (None, Some(percent)),
-        };
-        let tenths = |visits: &f32| (f64::from(*visits) * 10.0).round() as u64;
-        Self {
-            k: curve.k,
-            strewn,
-            clumps,
-            queries: curve.queries,
             points: points.collect(),
-            visits: curve.visits.iter().map(tenths).collect(),
+            visits,
+        }]
+    }
+}
+
+fn calibration(built: &BuiltIndex) -> Vec<(u32, u32)> {
+    let millionths = |recall: f32| u32::try_from(whole(recall, 1e6)).unwrap_or(u32::MAX);
+    built.calibration().iter().map(|(effort, recall)| (*effort, millionths(*recall))).collect()
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "it saturates")]
+fn whole(number: impl Into<f64>, times: f64) -> u64 {
+    (number.into() * times).round() as u64
+}
+
+fn encode(ledger: &Ledger) -> Vec<ClassEntry> {
+    let cell = |&Cell { rows, queries, visits }: &Cell| {
+        [
+            visits / 100.0,
+            rows.audits,
+            rows.owed,
+            rows.missed,
+            queries.audits,
+            queries.owed,
+            queries.missed,
+        ]
+        .map(|number| whole(number, 100.0))
+    };
+    let entries = ledger.classes.iter().map(|(class, cells)| {
+        let mut cells = Vec::from_iter(cells.iter().map(cell));
+        while matches!(&cells[..], [.., before, last] if before == last) {
+            cells.pop();
         }
-    }
-
-    fn curve(&self) -> RecallCurve {
-        let among = match (self.strewn, self.clumps) {
-            (Some(percent), _) => Among::Strewn(percent),
-            (None, Some(percent)) => Among::Clumps(percent),
-            (None, None) => Among::All,
-        };
-        let (k, queries, points) = (self.k, self.queries, recalls(&self.points));
-        RecallCurve { k, among, queries, live: 0, points, visits: visits(&self.visits) }
-    }
+        ClassEntry { class: class.numbers(), cells }
+    });
+    entries.collect()
 }
 
-/// Recalls from millionths.
-#[expect(clippy::cast_possible_truncation, reason = "a recall is between 0 and 1")]
-fn recalls(points: &[(u32, u32)]) -> Vec<(u32, f32)> {
-    let recall = |millionths: u32| (f64::from(millionths) / 1e6) as f32;
-    points.iter().map(|(effort, millionths)| (*effort, recall(*millionths))).collect()
-}
-
-/// Visits from tenths.
-#[expect(clippy::cast_possible_truncation, reason = "they came from such a number")]
-fn visits(tenths: &[u64]) -> Vec<f32> {
-    tenths.iter().map(|tenths| (*tenths as f64 / 10.0) as f32).collect()
+/// Classes that this release does not know are left out. Searches then audit them anew.
+fn decode(entries: &[ClassEntry]) -> Ledger {
+    let tally = |numbers: &[u64]| {
+        let [audits, owed, missed] = [0, 1, 2].map(|at| numbers[at] as f32 / 100.0);
+        Tally { audits, owed, missed }
+    };
+    let classes = entries.iter().filter_map(|ClassEntry { class, cells }| {
+        let last = cells.last()?;
+        let cells: [Cell; RUNGS] = std::array::from_fn(|rung| {
+            let numbers = cells.get(rung).unwrap_or(last);
+            Cell {
+                visits: numbers[0] as f32,
+                rows: tally(&numbers[1..]),
+                queries: tally(&numbers[4..]),
+            }
+        });
+        Some((Class::from_numbers(*class)?, Box::new(cells)))
+    });
+    Ledger { classes: classes.collect() }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn what_was_measured_of_an_index_is_read_as_it_was_written() {
-        let curve = |k, among, queries| RecallCurve {
-            k,
-            among,
-            queries,
-            live: 0,
-            points: vec![(10, 0.9), (k, 0.999_5)],
-            visits: vec![12.5],
-        };
-        let curves = [
-            curve(10, Among::All, 256),
-            curve(1_000, Among::All, 16),
-            curve(10, Among::Strewn(90), 128),
-            curve(10, Among::Clumps(12), 128),
-        ];
-        let mut entry = IndexEntry::new(ColumnId(1), 2, &curves);
-        let learned = Learned { queries: 33.5, missed: vec![1.25, 0.0], visited: 40.0 };
-        let kinds = [LearnedKind { filter: Some((u64::MAX, 3)), curve: curves[1].clone() }];
-        entry.learn(&learned, &kinds);
-        let text = serde_json::to_string(&entry).expect("plain data");
-        assert!(
-            text.contains(r#"{"k":10,"clumps":12,"queries":128,"points":[[10,900000],"#),
-            "{text}"
-        );
-        let read: IndexEntry = serde_json::from_str(&text).expect("what was written");
-        assert_eq!((read.curves(), read.learned()), (curves.to_vec(), learned));
-        assert_eq!(read.kinds(), kinds);
-        assert_eq!(IndexEntry::new(ColumnId(1), 2, &[]).curves(), []);
-    }
+    const STORED: &str = r#"{"column":1,"file":2,"calibration":[[10,900000]],"sample":[7,40],"visits":[125],"learned":{"queries":33500,"missed":[1250]},"ledger":[{"class":[0,2,0,0,0,-1,6],"cells":[[21,3000,3000,450,200,150,25],[0,3000,3000,0,0,0,0]]}],"curves":[{"k":100}]}"#;
 
     #[test]
-    fn the_first_curve_keeps_what_it_was_measured_with() {
-        let (points, visits) = (vec![(10, 0.5)], Vec::new());
-        let curves =
-            [RecallCurve { k: 7, among: Among::All, queries: 40, live: 0, points, visits }];
-        let stored =
-            serde_json::to_string(&IndexEntry::new(ColumnId(1), 2, &curves)).expect("JSON");
-        assert_eq!(serde_json::from_str::<IndexEntry>(&stored).expect("its own").curves(), curves);
+    fn what_is_known_of_an_index_is_read_and_written_as_ever() {
+        let entry: IndexEntry = serde_json::from_str(STORED).unwrap();
+        assert_eq!(serde_json::to_string(&entry).unwrap(), STORED);
+        let points = vec![(10, 0.9)];
+        let curve = RecallCurve {
+            k: 7,
+            among: Among::All,
+            queries: 40,
+            live: 0,
+            points,
+            visits: vec![12.5],
+        };
+        assert_eq!(entry.curves(), [curve]);
+        let ledger = decode(&entry.ledger);
+        let (class, cells) = ledger.classes.first_key_value().unwrap();
+        assert_eq!((class.group.k(), class.contrast, cells[0].visits), (10, 6, 21.0));
+        assert_eq!(cells[0].queries, Tally { audits: 2.0, owed: 1.5, missed: 0.25 });
+        assert_eq!(cells[RUNGS - 1].rows, Tally { audits: 30.0, owed: 30.0, missed: 0.0 });
+        assert_eq!(encode(&ledger), entry.ledger);
     }
 }

@@ -117,8 +117,8 @@ impl Files {
         Ok(encode_chunk(offset, &data))
     }
 
-    /// Gives this replica up if a file of its rows is damaged. A damaged index is only reported,
-    /// since the others build their own.
+    /// Gives this replica up if a file of its rows is damaged. A damaged index is left to the repair,
+    /// as are the other shards that share the file.
     fn check_file(&self, name: &str) -> Result<()> {
         let file = SectionFile::open(&*self.disk, &self.dir.join(name), self.named_file(name)?);
         let checked = file.and_then(|file| file.verify_all()).map_err(Error::from);
@@ -126,6 +126,7 @@ impl Files {
             && error.kind() == ErrorKind::Corrupt
         {
             tracing::error!(group = %self.base.group, "another node found a damaged file here: {error}");
+            self.suspect(name, error);
             if !super::manifest::is_index(name) {
                 self.base.give_up_if_replaceable(&error.to_string());
             }

@@ -127,12 +127,9 @@ fn open_indexes(
         // The column was dropped. Its index file is removed together with the segment.
         let Some(part) = sealed.rows.vectors(index.column) else { return true };
         let opened = open_index(disk, &path, index.file, part);
-        let (column, curves, learned) = (index.column, index.curves(), index.learned());
         match opened {
             Ok((opened, file_bytes)) => {
-                let built = BuiltIndex::new(column, opened, curves, learned, file_bytes);
-                built.alike.begin_with(&index.kinds());
-                indexes.push(Arc::new(built));
+                indexes.push(Arc::new(index.built(opened, file_bytes)));
                 true
             }
             Err(error) => {

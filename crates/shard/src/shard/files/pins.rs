@@ -1,7 +1,8 @@
 //! Keeps a shard's durable files readable while they are copied.
 
-use super::Files;
 use super::manifest::Body;
+use super::{Files, is_damage};
+use crate::checks::Suspect;
 use vicinal_storage::{LogPosition, SectionFile};
 use vicinal_tier::Hold;
 use vicinal_types::{Error, Result};
@@ -37,6 +38,20 @@ impl Files {
         self.pin_with(|body| body.past = None)
     }
 
+    /// Starts the repair of a file, if the error of reading it means damage.
+    pub(super) fn suspect(&self, name: &str, error: &Error) {
+        if is_damage(&*self.disk, &[self.dir.join(name)], error)
+            && let Some(background) = self.base.background.upgrade()
+        {
+            let collection = self.base.collection;
+            background.checks().suspect(Suspect {
+                collection,
+                file: name.to_owned(),
+                checked: None,
+            });
+        }
+    }
+
     /// Like [`pin`](Self::pin), with the past as far as `edit` leaves it.
     pub(crate) fn pin_with(&self, edit: impl FnOnce(&mut Body)) -> Result<PinnedShard> {
         self.base.view().check_whole()?;
@@ -45,7 +60,8 @@ impl Files {
         let mut files = Vec::new();
         for (name, number) in manifest.body.files() {
             let file = SectionFile::open(&*self.disk, &self.dir.join(&name), number);
-            files.push((name, file.map_err(Error::from)?));
+            let file = file.map_err(Error::from).inspect_err(|error| self.suspect(&name, error))?;
+            files.push((name, file));
         }
         let mut body = manifest.body.clone();
         edit(&mut body);

@@ -1,7 +1,8 @@
 //! Giving sealed segments the indexes that they should have.
 
+use super::Indexes;
+use super::measuring::{Measured, Measuring};
 use super::origin::Origin;
-use super::{Indexes, curves};
 use crate::background::{Background, BuildPlace, WorkBytes};
 use crate::shard::files::{FileKind, IndexEntry};
 use parking_lot::Mutex;
@@ -350,7 +351,9 @@ impl Indexes {
         let index = self.make_index(&params, &part.vectors, origins, pool, progress, cancel)?;
         // The build may have pushed rows out of memory, and measuring reads them here and there.
         sealed.look_for_pages();
-        let curves = curves::of((&index, &part.vectors), origins, pool, random_seed, cancel)?;
+        let measuring =
+            Measuring { index: &index, vectors: &part.vectors, pool, seed: random_seed, cancel };
+        let Measured { curves, ledger } = measuring.after(origins)?;
         let spec = self.base.index_spec(column);
         if let Some(reached) = curves.first().and_then(|curve| shortfall(&curve.points, &spec)) {
             metrics::counter!("vicinal_index_recall_shortfalls_total").increment(1);
@@ -362,7 +365,9 @@ impl Indexes {
         let remove = |_: &_| self.files.remove(&[self.files.path(FileKind::Index, file)]);
         let (index, file_bytes) = self.files.open_index(file, part).inspect_err(remove)?;
         background.inspect(|background| background.meter().count_build());
-        Ok(Some((file, BuiltIndex::new(column, index, curves, Learned::default(), file_bytes))))
+        let built = BuiltIndex::new(column, index, curves, Learned::default(), file_bytes);
+        built.auditor.amend(|own| *own = ledger);
+        Ok(Some((file, built)))
     }
 
     /// Builds an index in memory. The build starts from earlier graphs of its rows, or from a
@@ -401,7 +406,7 @@ impl Indexes {
             let replaced = entry.indexes.extract_if(.., |index| index.column == column);
             let obsolete: Vec<_> = replaced.map(|index| path(index.file)).collect();
             if let Some((file, built)) = &built {
-                entry.indexes.push(IndexEntry::new(column, *file, &built.curves));
+                entry.indexes.push(IndexEntry::new(*file, built));
             }
             obsolete
         })?;

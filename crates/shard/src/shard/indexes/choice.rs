@@ -292,7 +292,10 @@ impl Indexes {
     }
 
     fn is_to_choose(&self, view: &SealedView) -> bool {
-        !self.has_choices(view) && self.is_builder(view.file.id) && !self.awaits_merge(view)
+        !self.has_choices(view)
+            && self.is_builder(view.file.id)
+            && !self.awaits_merge(view)
+            && !self.base.is_held_back()
     }
 
     /// Queues index choices for all segments that are new or whose declaration changed.

@@ -172,7 +172,7 @@ impl Indexes {
                         }
                         self.code_rows();
                     }
-                    if graph.ask_next(memory, &mut scratch, &self.base.cancel).is_err() {
+                    if graph.audit_next(memory, &mut scratch, &self.base.cancel).is_err() {
                         break;
                     }
                     if let Err(error) = graph.insert_next(memory) {

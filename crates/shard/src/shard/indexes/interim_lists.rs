@@ -4,6 +4,7 @@
 //! that. They stay in memory and are not in any manifest.
 
 use super::Indexes;
+use super::measuring::Measuring;
 use crate::background::WorkBytes;
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, calibrate};
@@ -13,6 +14,9 @@ use vicinal_types::{Among, ColumnId, IndexParams, IvfParams, Result, SegmentId};
 
 /// The calibration of interim lists. It only has to serve for half a minute.
 const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
+
+/// The rows of their first ledger, without which most searches would end in a scan.
+const AUDITED_ROWS: usize = 256;
 
 /// Lists to be made.
 pub(super) struct WantedLists {
@@ -82,7 +86,11 @@ impl Indexes {
         let index = self.make_index(&params, &part.vectors, &[], pool, &progress, cancel)?;
         let random_seed = view.file.id.0;
         let curves = calibrate(&index, &part.vectors, pool, &CALIBRATION, random_seed, cancel)?;
+        let measuring =
+            Measuring { index: &index, vectors: &part.vectors, pool, seed: random_seed, cancel };
+        let ledger = measuring.ledger(AUDITED_ROWS)?;
         let built = BuiltIndex::interim(*column, index, curves);
+        built.auditor.amend(|own| *own = ledger);
         if self.install_lists(view.file.id, built) {
             let seconds = self.base.clock.now().saturating_duration_since(started).as_secs_f64();
             let segment = view.file.id;

@@ -10,7 +10,6 @@ use crate::shard::files::{FileKind, IndexEntry};
 use crate::transfers::FileInfo;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use vicinal_planner::Learned;
 use vicinal_segment::{BuiltIndex, ColumnChoice, SealedView, SegmentFile};
 use vicinal_types::{Error, IndexParams, NodeId, Result, SegmentId};
 
@@ -204,7 +203,7 @@ impl Fetch {
         let part = self.segment.rows.vectors(column).expect("other files are not fetched");
         let chosen = self.taking.finished.choices.iter().find(|chosen| chosen.column == column);
         let opened = owner.files.open_index(entry.file, part).and_then(|(index, bytes)| {
-            let built = BuiltIndex::new(column, index, entry.curves(), Learned::default(), bytes);
+            let built = entry.built(index, bytes);
             let params = params_of(Some(&built));
             if chosen.is_none_or(|chosen| chosen.choice.params != params) {
                 return Err(Error::conflict(format!(

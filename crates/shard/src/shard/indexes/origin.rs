@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use vicinal_index::{Former, GrowingRecords, Index};
 use vicinal_segment::{BuiltIndex, IndexRef, SealedView};
-use vicinal_types::{ColumnId, RecallCurve};
+use vicinal_types::ColumnId;
 
 /// A graph over a segment, some of whose rows go into a new segment.
 pub(crate) struct Origin<'a> {
@@ -44,15 +44,15 @@ impl<'a> Origin<'a> {
         self.kept.len()
     }
 
-    /// This graph's curves, if the new graph is walked in the same way.
-    pub(crate) fn measured(&self, new: &Index) -> Option<&'a [RecallCurve]> {
+    /// This graph, if it was measured and the new graph is walked in the same way.
+    pub(crate) fn measured(&self, new: &Index) -> Option<&'a BuiltIndex> {
         let built = self.built.filter(|built| built.measured().is_some())?;
         let (former, params) = (built.index(), new.params());
         let is_alike = former.params().with_seed(0) == params.with_seed(0)
             && params.has_records()
             && former.has_handicap() == new.has_handicap()
             && former.has_lists() == new.has_lists();
-        is_alike.then_some(&built.curves)
+        is_alike.then_some(built)
     }
 
     /// The graph in the form that the index library needs, or `None` if the index is not a suitable

@@ -1,26 +1,20 @@
 //! Builds partial indexes, which hold only the rows that pass a frequent filter.
 
 use super::Indexes;
+use super::measuring::{Measured, Measuring};
 use super::origin::Origin;
 use crate::background::{Background, WorkBytes};
 use std::sync::Arc;
-use vicinal_index::{Calibration, Progress, Scratch, Vectors, calibrate};
+use vicinal_index::{Progress, Vectors};
 use vicinal_planner::estimate_build_bytes;
-use vicinal_segment::{
-    BuiltIndex, Claim, CompiledFilter, FilterHistory, PartialIndex, SealedView, SegmentView,
-};
-use vicinal_types::{Among, ColumnId, Result};
-
-/// The calibration of a partial index. It only has to serve until more is learned from users'
-/// queries.
-const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
+use vicinal_segment::{BuiltIndex, Claim, FilterHistory, PartialIndex, SealedView, SegmentView};
+use vicinal_types::{ColumnId, Result};
 
 /// An index to be built.
 struct Wanted {
     view: SealedView,
     /// The segment's own index of the column. The partial index starts from its links.
     built: Arc<BuiltIndex>,
-    filter: Arc<CompiledFilter>,
     found: Arc<FilterHistory>,
     _claim: Claim,
 }
@@ -32,7 +26,6 @@ impl Indexes {
         self: &Arc<Self>,
         view: &SealedView,
         column: ColumnId,
-        filter: &Arc<CompiledFilter>,
         found: &Arc<FilterHistory>,
     ) {
         let (Some(background), Some(built)) =
@@ -60,7 +53,6 @@ impl Indexes {
         let wanted = Wanted {
             view: view.clone(),
             built: Arc::clone(built),
-            filter: Arc::clone(filter),
             found: Arc::clone(found),
             _claim: claim,
         };
@@ -79,7 +71,7 @@ impl Indexes {
     }
 
     fn make_partial_index(&self, wanted: &Wanted, background: &Background) -> Result<()> {
-        let Wanted { view, built, filter, found, .. } = wanted;
+        let Wanted { view, built, found, .. } = wanted;
         let Some(part) = view.file.rows.vectors(built.column) else { return Ok(()) };
         let (started, pools) = (self.base.clock.now(), background.pools());
         let mut own = found.rows().clone();
@@ -94,8 +86,14 @@ impl Indexes {
             (built.index().params(), Progress::default(), &self.base.cancel);
         let index =
             self.make_index(&params, &vectors, &origin, pools.build(), &progress, cancel)?;
-        let random_seed = view.file.id.0;
-        let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, random_seed, cancel)?;
+        let measuring = Measuring {
+            index: &index,
+            vectors: &vectors,
+            pool: pools.build(),
+            seed: view.file.id.0,
+            cancel,
+        };
+        let Measured { curves, ledger } = measuring.after(&[])?;
         let beside = vectors.bytes().len() + size_of_val(&rows[..]) + own.len() / 8;
         let memory = background.partial_memory();
         // Memory is allocated on the node of the thread that touches it first.
@@ -107,9 +105,7 @@ impl Indexes {
         drop(index);
         let Some(copy) = copy else { return Ok(()) };
         let index = PartialIndex::new(copy, vectors, own, view.deleted_count, curves);
-        let asked = self.learning.recorded_with(built.column, filter);
-        let queries: Vec<u8> = asked.iter().flat_map(|query| &query.vector).copied().collect();
-        index.learn(&queries, &mut Scratch::default(), cancel)?;
+        index.auditor.amend(|own| *own = ledger);
         let seconds = self.base.clock.now().saturating_duration_since(started).as_secs_f64();
         let (segment, rows) = (view.file.id, index.len());
         tracing::info!(group = %self.base.group, %segment, rows, seconds, "built an index for a usual filter");

@@ -1,6 +1,6 @@
 //! Queries that users asked lately.
 //!
-//! The queries are rerun to learn the recall of searches, and are used in index trials. They are
+//! The queries are used in trials of indexes, and shown on maps. They are
 //! kept only in memory, so a restart forgets them.
 
 use super::Learning;
@@ -43,10 +43,8 @@ pub(super) struct Queries {
 
 #[derive(Debug, Default)]
 struct Kept {
-    /// Oldest first, numbered one after the other.
+    /// Oldest first.
     queries: VecDeque<Arc<RecordedQuery>>,
-    /// The number of the oldest.
-    first: u64,
 }
 
 /// A query.
@@ -87,23 +85,6 @@ impl RecordedQuery {
     }
 }
 
-/// The rows that a query searched.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Scope {
-    AllRows,
-    Filtered,
-}
-
-impl Recorded {
-    /// The filtered or the unfiltered queries.
-    pub(super) fn queries(&self, scope: Scope) -> &Queries {
-        match scope {
-            Scope::AllRows => &self.plain,
-            Scope::Filtered => &self.filtered,
-        }
-    }
-}
-
 impl Queries {
     /// Records all of the first queries and then a sample, unless all are worth keeping. Batched
     /// queries count individually. Each of the `vectors` has `row_bytes` bytes.
@@ -117,40 +98,6 @@ impl Queries {
         }
     }
 
-    /// The number of a column's first query at or after `from`. Of the queries of tenants, only those
-    /// of `tenant` count.
-    pub(super) fn next(&self, (column, tenant): (ColumnId, Option<u64>), from: u64) -> Option<u64> {
-        let kept = self.kept.lock();
-        let is_for = |query: &RecordedQuery| query.tenant.is_none() || query.tenant == tenant;
-        let next = kept.from(from).find(|(_, query)| query.column == column && is_for(query));
-        next.map(|(number, _)| number)
-    }
-
-    /// A column's first query at or after `from`, and the following ones with the same column and
-    /// filter, up to `most`. Empty if the query was dropped meanwhile.
-    pub(super) fn alike(
-        &self,
-        column: ColumnId,
-        from: u64,
-        most: usize,
-    ) -> Vec<Arc<RecordedQuery>> {
-        let kept = self.kept.lock();
-        let queries = kept.from(from).map(|(_, query)| query);
-        let mut queries = queries.skip_while(|query| query.column != column);
-        let Some(first) = queries.next() else { return Vec::new() };
-        let others = queries.take_while(|query| query.is_alike(first)).take(most - 1);
-        std::iter::once(first).chain(others).cloned().collect()
-    }
-
-    /// The queries on a column with the given filter.
-    fn by(&self, column: ColumnId, filter: &Arc<CompiledFilter>) -> Vec<Arc<RecordedQuery>> {
-        let kept = self.kept.lock();
-        let is_it = |query: &&Arc<RecordedQuery>| {
-            query.is_of((column, query.k, Some(filter), query.tenant))
-        };
-        kept.queries.iter().filter(is_it).cloned().collect()
-    }
-
     fn of(&self, column: ColumnId) -> Vec<Arc<RecordedQuery>> {
         let kept = self.kept.lock();
         kept.queries.iter().filter(|query| query.column == column).cloned().collect()
@@ -162,12 +109,6 @@ impl Queries {
 }
 
 impl Kept {
-    /// The queries from a number on, with their numbers.
-    fn from(&self, number: u64) -> impl Iterator<Item = (u64, &Arc<RecordedQuery>)> {
-        let skipped = usize::try_from(number.saturating_sub(self.first)).unwrap_or(usize::MAX);
-        (self.first..).zip(&self.queries).skip(skipped)
-    }
-
     /// Adds a query unless it is already kept. At the limit it replaces the oldest.
     fn add(&mut self, asked: AskedFor<'_>, vector: &[u8]) {
         if self.queries.iter().any(|query| query.is(asked, vector)) {
@@ -176,7 +117,6 @@ impl Kept {
         let most = (KEPT_BYTES_MAX / vector.len().max(1)).clamp(1, KEPT_MAX);
         while self.queries.len() >= most {
             self.queries.pop_front();
-            self.first += 1;
         }
         let ((column, k, filter, tenant), vector) = (asked, vector.to_vec());
         let query = RecordedQuery { column, k, filter: filter.cloned(), tenant, vector };
@@ -187,8 +127,9 @@ impl Kept {
 impl Learning {
     /// Records some or all queries of a search with a recall target. Each has `row_bytes` bytes.
     pub fn record(&self, asked: AskedFor<'_>, worth: Worth, vectors: &[u8], row_bytes: usize) {
-        let scope = if asked.2.is_some() { Scope::Filtered } else { Scope::AllRows };
-        self.recorded.queries(scope).add(asked, worth, vectors, row_bytes);
+        let queries =
+            if asked.2.is_some() { &self.recorded.filtered } else { &self.recorded.plain };
+        queries.add(asked, worth, vectors, row_bytes);
     }
 
     /// The recent queries on a column: first the unfiltered ones, then those with frequent filters,
@@ -202,24 +143,12 @@ impl Learning {
         recorded
     }
 
-    /// Bytes of the queries that are remembered.
+    /// Bytes of the queries that are remembered, and of the ledgers.
     pub(crate) fn recorded_bytes(&self) -> usize {
         let view = self.base.view();
-        let sealed = view.segments.iter().filter_map(|segment| match segment {
-            SegmentView::Sealed(sealed) => Some(sealed),
-            SegmentView::Memory(_) => None,
-        });
-        let alike: usize = sealed.flat_map(|of| &of.indexes).map(|built| built.alike.bytes()).sum();
-        self.recorded.plain.bytes() + self.recorded.filtered.bytes() + alike
-    }
-
-    /// The recent queries on a column with this filter.
-    pub(crate) fn recorded_with(
-        &self,
-        column: ColumnId,
-        filter: &Arc<CompiledFilter>,
-    ) -> Vec<Arc<RecordedQuery>> {
-        self.recorded.filtered.by(column, filter)
+        let audited = view.segments.iter().flat_map(SegmentView::audited);
+        let audited: usize = audited.map(|index| index.auditor().bytes()).sum();
+        self.recorded.plain.bytes() + self.recorded.filtered.bytes() + audited
     }
 }
 
@@ -273,25 +202,6 @@ mod tests {
         let recorded = Queries::default();
         (0..100).for_each(|_| ask(&recorded, 0..3));
         assert_eq!(kept(&recorded), [0, 1, 2]);
-    }
-
-    #[test]
-    fn queries_are_gone_through_by_number() {
-        let recorded = Queries::default();
-        let next = |from| recorded.next((COLUMN, None), from);
-        assert_eq!(next(0), None);
-        ask(&recorded, 0..2);
-        recorded.add((ColumnId(2), 10, None, None), Worth::Sample, &[0; 8], 8);
-        ask(&recorded, 2..3);
-        assert_eq!(
-            [0, 1, 2, 3, 4, u64::MAX].map(next),
-            [Some(0), Some(1), Some(3), Some(3), None, None]
-        );
-        let alike = |column, from, most| recorded.alike(ColumnId(column), from, most).len();
-        assert_eq!([0, 2, 3, 4].map(|from| alike(1, from, 9)), [2, 1, 1, 0]);
-        assert_eq!([alike(1, 0, 1), alike(2, 0, 9)], [1, 1], "of that column alone");
-        ask(&recorded, 3..1_028);
-        assert_eq!([0, 5, 1_028, 1_029].map(next), [Some(5), Some(5), Some(1_028), None]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Reruns the sparse queries that wait with the segments, to learn what pruning misses.
 
-use super::{Learning, SHARES, share};
+use super::Learning;
 use std::time::Duration;
 use vicinal_segment::{Recipe, SegmentView, View, learn_pruning, next_pruning_lesson};
 
@@ -14,7 +14,15 @@ pub(super) fn next<'a>(
     let waiting =
         all.filter_map(|(of, recipe)| Some((next_pruning_lesson(of, recipe)?, of, recipe)));
     let (known, segment, recipe) = waiting.min_by_key(|(known, ..)| *known)?;
-    Some((segment, recipe, share(SHARES, known as f64)))
+    Some((
+        segment,
+        recipe,
+        match known {
+            ..512 => 4,
+            512..1_024 => 50,
+            _ => 100,
+        },
+    ))
 }
 
 impl Learning {

@@ -151,11 +151,13 @@ fn replaces(inputs: &[Input], segment: SegmentId) -> bool {
 
 /// Hands on what queries have taught the input from which most rows of the output come.
 fn inherit_lessons(state: &State, inputs: &[Input], output: &Output) {
-    let is_most = |input: &&Input| 2 * input.kept_count() > output.sealed.rows.len() as usize;
-    let most = inputs.iter().filter(|input| input.is_replaced()).find(is_most);
-    let Some(at) = most.and_then(|input| state.sealed_at(input.id())) else { return };
+    let largest =
+        inputs.iter().filter(|input| input.is_replaced()).max_by_key(|input| input.kept_count());
+    let Some(largest) = largest else { return };
+    let Some(at) = state.sealed_at(largest.id()) else { return };
+    let times = output.sealed.rows.len() as f32 / largest.kept_count().max(1) as f32;
     for (_, heir) in &output.indexes {
-        state.sealed[at].view.index(heir.column).inspect(|former| heir.inherit(former));
+        state.sealed[at].view.index(heir.column).inspect(|former| heir.inherit(former, times));
     }
 }
 
@@ -200,11 +202,8 @@ fn carry(state: &State, inputs: &[Input], output: Option<&Output>) -> Result<Vec
 }
 
 fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
-    let index = |(file, index): &(u64, Arc<vicinal_segment::BuiltIndex>)| {
-        let mut entry = IndexEntry::new(index.column, *file, &index.curves);
-        entry.learn(&index.learned(), &index.alike.learned());
-        entry
-    };
+    let index =
+        |(file, index): &(u64, Arc<vicinal_segment::BuiltIndex>)| IndexEntry::new(*file, index);
     SegmentEntry {
         ids: IdRange::of(&output.sealed.rows.ids),
         digest: output.digest,

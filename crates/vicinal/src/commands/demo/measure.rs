@@ -2,7 +2,7 @@
 
 use super::words::Words;
 use std::collections::BTreeSet;
-use vicinal_bench::{Latencies, Percentiles};
+use vicinal_bench::{Latencies, Percentiles, Recalls};
 use vicinal_client::{Collection, Hits};
 use vicinal_terminal::failure::Failure;
 use vicinal_types::{Clock as _, SystemClock};
@@ -20,7 +20,7 @@ const ROUNDS: usize = 4;
 pub(super) struct Measured {
     pub(super) queries: usize,
     pub(super) searches: usize,
-    pub(super) recall: f64,
+    pub(super) recalls: Recalls,
     pub(super) latency: Percentiles,
 }
 
@@ -28,7 +28,7 @@ pub(super) async fn measure(collection: &Collection, words: &Words) -> Result<Me
     let queries = QUERIES.min(words.len());
     let rows = || (0..queries).map(|query| query * words.len() / queries);
     let mut latencies = Latencies::default();
-    let mut recall = 0.0;
+    let mut recalls = Recalls::default();
     for round in 0..ROUNDS {
         for row in rows() {
             let search = collection.search(words.vector(row)).k(K);
@@ -37,16 +37,11 @@ pub(super) async fn measure(collection: &Collection, words: &Words) -> Result<Me
             let found = search.send().await?;
             latencies.record(SystemClock.now().saturating_duration_since(started));
             if round == 0 {
-                recall += share(&found.hits, &exact.send().await?.hits);
+                recalls.add(share(&found.hits, &exact.send().await?.hits));
             }
         }
     }
-    Ok(Measured {
-        queries,
-        searches: queries * ROUNDS,
-        recall: recall / queries as f64,
-        latency: latencies.percentiles(),
-    })
+    Ok(Measured { queries, searches: queries * ROUNDS, recalls, latency: latencies.percentiles() })
 }
 
 /// The share of the exact answer that was found.

@@ -2,8 +2,9 @@
 
 use super::rig::Rig;
 use crate::history::say;
-use crate::process::{Setup, write_file};
+use crate::process::{Setup, names, write_file};
 use crate::snapshots::backups::{TICKETS, load, rows};
+use crate::snapshots::losses::damage_rows;
 
 #[test]
 fn a_far_tenant_and_its_cluster_come_back_from_the_backups_of_a_split_72() {
@@ -38,4 +39,27 @@ fn a_far_tenant_and_its_cluster_come_back_from_the_backups_of_a_split_72() {
     let new = new.with("TIERING__STORE", path("others")).start();
     say(&new, &format!("snapshot restore {id} --everything"));
     assert_eq!(rows(&new, "-c tickets"), expected);
+}
+
+#[test]
+fn a_snapshot_that_finds_damage_has_the_replica_replaced_92() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let rig = Rig::start_with(3, vec![("FLUSH__COMPACTION", "false".to_owned())]);
+    let node = rig.server(0);
+    load(node, folder.path());
+    rig.until_whole();
+    let expected = rows(node, "-c tickets");
+    let create = ["snapshot", "create", "-c", "tickets"];
+    node.run(&create);
+    let groups = rig.data(0).join("groups");
+    let shard = names(&groups).into_iter().find(|name| name.starts_with('2'));
+    let damaged = damage_rows(&groups.join(shard.expect("the second collection's shard")));
+    rig.until("a snapshot of a new replica", || {
+        let output = node.command(&create).output().expect("it starts");
+        (output.status.success() && !damaged.exists()).then_some(())
+    });
+    rig.until_whole();
+    say(node, "snapshot restore latest -c tickets --into copy");
+    assert_eq!(rows(node, "-c tickets"), expected);
+    assert_eq!(rows(node, "-c copy"), expected);
 }

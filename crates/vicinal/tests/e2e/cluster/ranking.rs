@@ -164,6 +164,30 @@ fn every_stage_on_three_nodes_answers_like_one_shard_also_under_a_rule() {
     assert_eq!(count.trim(), (0..ROW_COUNT).filter(passes).count().to_string());
     let filtered = admin.search("all", &format!("{} --filter {FUNCTIONS}", SEARCHES[4]));
     assert_eq!(near.search("spread", SEARCHES[4]), filtered);
+    check_plans_of_a_plain_reader(&admin);
+}
+
+/// Without history, the merged plan has no figure that the lists of an index influence.
+fn check_plans_of_a_plain_reader(admin: &Caller<'_>) {
+    admin.run("roles grant plain read --on spread");
+    let key = admin.run("keys create c --role plain");
+    let reader = Caller { key: &key, ..*admin };
+    admin.rig.until("the third key", || reader.outcome("count -c spread").ok());
+    let plan = |caller: &Caller<'_>, flags: &str| {
+        let text = caller.run(&format!("explain -c spread {flags} --analyze --details"));
+        assert_eq!(text.matches("searches shard ").count(), 3, "{text}");
+        text
+    };
+    let by_words = "--text wol* --syntax";
+    let by_filter = "--id 2 --filter has_words(text,'wolves')";
+    for (flags, figure) in
+        [(by_words, "BLOCKS READ"), (by_words, "maxscore"), (by_filter, "; the filter ")]
+    {
+        let [whole, concealed] = [admin, &reader].map(|caller| plan(caller, flags));
+        assert!(whole.contains(figure) && !concealed.contains(figure), "{whole}\n{concealed}");
+        let mut nodes = concealed.lines().filter(|line| line.contains("searches shard "));
+        assert!(nodes.all(|line| !line.contains("predicted")), "{concealed}");
+    }
 }
 
 #[test]

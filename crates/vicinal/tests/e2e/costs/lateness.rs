@@ -84,3 +84,39 @@ fn a_long_body_is_not_decoded_beyond_its_deadline() {
     }
     assert_eq!(status(short, &json!({"rows": rows, "timeout_ms": 1}), super::PATIENCE), 504);
 }
+
+#[test]
+fn a_short_body_with_many_values_is_not_decoded_beyond_its_deadline_90() {
+    let small = Small::start();
+    let body = format!(r#"{{"spec": {{"columns": [{}7]}}}}"#, "{},".repeat(80_000));
+    let line = ("POST", "/vicinal.v1.Collections/CreateCollection");
+    let status =
+        |timeout| send_within(small.server.http_address(), line, body.as_bytes(), timeout).0;
+    assert_eq!([super::PATIENCE, Duration::from_millis(1)].map(status), [400, 504]);
+}
+
+/// The last test has too many words, which only a server finds that analyses all others first.
+/// Those have eight million words, and no machine reads them within the timeout.
+#[test]
+fn the_words_of_a_filter_are_not_analysed_beyond_its_deadline_90() {
+    let small = Small::start();
+    let mut parameters = json!({"p255": String::from_iter((0..2_000).map(|at| format!("w{at} ")))});
+    for at in 0..255 {
+        parameters[format!("p{at}")] = format!("{at} {}", "a ".repeat(32_000)).into();
+    }
+    let filter =
+        Vec::from_iter((0..256).map(|at| format!("has_words(text, {{p{at}}})"))).join(" or ");
+    for (verb, mut body) in [
+        ("count", json!({})),
+        ("search", json!({"vector": [1, 0]})),
+        ("search", json!({"text": "a"})),
+    ] {
+        body["filter"] = filter.as_str().into();
+        body["parameters"] = parameters.clone();
+        body["timeout_ms"] = 500.into();
+        let (status, answer) = small.post(verb, &body);
+        assert_eq!(status, 504, "{verb}: {answer:.200}");
+    }
+    let (_, answer) = small.post("delete", &json!({"filter": filter, "parameters": parameters}));
+    assert!(answer.contains("cannot test words"), "{answer:.200}");
+}

@@ -203,6 +203,55 @@ fn the_lists_of_a_declaration_are_charged_before_they_are_read_90() {
 }
 
 #[test]
+fn the_titles_of_an_aggregate_are_charged_for_each_group_90() {
+    let title = format!("sum({}n)", " ".repeat(1_000_000));
+    let body = json!({"group_by": ["n"], "figures": [title], "limit": 1_000});
+    check(&with_rows(1_000), Refused { path: "/v1/collections/c/aggregate", body, ..long_keys() });
+}
+
+#[test]
+fn the_json_of_changes_is_charged_and_that_of_an_export_comes_in_small_pages_90() {
+    let small = Small::empty(|setup| setup.with("MEMORY__LIMIT_BYTES", 256 * MIB));
+    let column = |at| json!({"name": format!("c{at:0>127}"), "type": "float32", "default": 0.5});
+    let declaration = json!({
+        "vectors": [{"name": "vector", "dimension": 1, "metric": "l2"}],
+        "columns": Vec::from_iter((0..100).map(column)),
+    });
+    assert_eq!(
+        small.send("PUT", "/v1/collections/c", declaration.to_string().as_bytes()).0 / 100,
+        2
+    );
+    let cursor = json_of(small.post("changes", &json!({})))["cursor"].take();
+    let rows = Vec::from_iter((0..7_200).map(|id| json!({"id": id, "vector": [1]})));
+    assert_eq!(small.post("insert", &json!({"rows": rows})).0, 200);
+    let (_, refusal) = small.post("changes", &json!({"cursor": cursor}));
+    assert!(refusal.contains(SHARE), "{} bytes: {refusal:.200}", refusal.len());
+    let (_, exported) = small.post("export", &json!({"filter": "id < 1000"}));
+    assert_eq!(exported.matches(r#"{"rows":"#).count(), 2, "13 MB of names");
+    assert_eq!(exported.matches(r#""vector":["#).count(), 1_000);
+}
+
+#[test]
+fn the_parameters_of_a_tenants_filter_are_sorted_out_in_one_pass_90() {
+    let small = Small::empty(|setup| setup);
+    let declaration = json!({
+        "vectors": [{"name": "vector", "dimension": 1, "metric": "l2"}],
+        "columns": [{"name": "org", "type": "int64"}],
+        "shard_key": "org",
+    });
+    assert_eq!(
+        small.send("PUT", "/v1/collections/c", declaration.to_string().as_bytes()).0 / 100,
+        2
+    );
+    let filter = format!("org = 1 and id in [{}]", vec!["{p00000}"; 25_000].join(","));
+    let parameters = Value::from_iter((0..60_000).map(|at| (format!("p{at:05}"), 1)));
+    let body = json!({"filter": filter, "parameters": parameters});
+    let ((_, answer), _, time) = small.cost(|| small.post("count", &body));
+    assert!(answer.contains("`p00001` is given"), "{answer:.200}");
+    assert!(time < Duration::from_secs(5), "{time:?} of CPU");
+}
+
+#[test]
 fn every_node_of_a_cluster_charges_its_part_90() {
     let first = Small::empty(|setup| setup.with("CLUSTER__ADDRESS", "127.0.0.1:0"));
     let folder = tempfile::tempdir().expect("a folder");

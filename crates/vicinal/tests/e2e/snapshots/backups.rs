@@ -28,7 +28,7 @@ pub(crate) fn rows(server: &Server, flags: &str) -> String {
 }
 
 /// Waits for a backup that began after the call.
-fn await_backup(server: &Server, flags: &[&str]) {
+pub(crate) fn await_backup(server: &Server, flags: &[&str]) {
     let newest = || json(server, &[&["snapshot", "list"], flags].concat()).pop();
     let after =
         |last| Some(until("a backup", || newest().filter(|it| Some(it) != Option::as_ref(&last))));

@@ -63,7 +63,9 @@ impl<R: Records> Walk<'_, R> {
         work: &mut Work,
     ) -> Result<(), Stopped> {
         let mut widened = Lanes::default();
-        let ended = self.run(scratch, work, |candidate, next, scratch| {
+        // Other vertices offer again what a narrower pool has turned down.
+        let refill = |_: &mut GraphScratch| ();
+        let ended = self.run(scratch, work, refill, |candidate, next, scratch| {
             self.expand_inlined(steps, (candidate.id(), next), &mut widened, scratch);
         });
         work.estimates += (scratch.found.len() * steps.layout.degree) as u64;

@@ -39,7 +39,11 @@ impl Walk<'_, Contiguous<'_>> {
         let last = u32::try_from(self.vertices.saturating_sub(1)).expect("vertices fit 32 bits");
         self.seed(shared, last, scratch);
         let mut squared_errors = 0.0;
-        let ended = self.run(scratch, work, |candidate, next, scratch| {
+        let refill = |scratch: &mut GraphScratch| {
+            let above = std::mem::replace(&mut scratch.kept_up_to, f32::INFINITY);
+            self.offer_met(shared, 0..scratch.estimates.len(), above, scratch);
+        };
+        let ended = self.run(scratch, work, refill, |candidate, next, scratch| {
             next.inspect(|next| prefetch(self.records.record(*next)));
             let (record, before) = (self.records.record(candidate.id()), scratch.met.len());
             scratch.visits.meet(shared.links(record), last, &mut scratch.met);
@@ -153,6 +157,7 @@ impl Walk<'_, Contiguous<'_>> {
             }
             self.offer((ids, keys), wanted, pool);
         }
+        scratch.kept_up_to = scratch.kept_up_to.min(scratch.pool.bound());
     }
 
     /// Adds the vertices to the results that were met but not expanded, and whose estimate is within

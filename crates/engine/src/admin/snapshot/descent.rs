@@ -1,0 +1,91 @@
+//! Tells whether collections in different snapshots are the same one, or only share a name.
+//!
+//! The catalogue keeps the name of a restore's staged folder, also on nodes of earlier releases. So
+//! that name carries the descent. It has three marks: a time, the source's first ancestor, and the
+//! source's stamp. Earlier releases left out the second, and the stamp then stands for it.
+
+use super::SnapshotCollection;
+use crate::catalogue::Restored;
+use crate::reads::feed_cursor::FeedCursor;
+use vicinal_types::CollectionId;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The hex digits of a mark.
+const MARK_CHARS: usize = 16;
+
+/// Where a collection of a snapshot comes from.
+#[derive(Clone, Debug)]
+pub struct Descent {
+    /// The id of its cluster, in hex. Snapshots without a cursor lack it.
+    pub cluster: Option<String>,
+    /// Its number in that cluster, which those lack too.
+    pub id: Option<CollectionId>,
+    /// Collections that share a mark come from one collection, by restores, clones or undrops. The
+    /// first reaches back the furthest.
+    pub marks: Vec<String>,
+}
+
+impl SnapshotCollection {
+    /// Where it comes from.
+    pub fn descent(&self) -> Descent {
+        let origin = FeedCursor::decode(&self.cursor()).ok().map(|cursor| cursor.origin);
+        let family = origin.map(|(cluster, id)| family_mark(cluster, self.family.unwrap_or(id)));
+        // It becomes a part of a path.
+        let ancestor = self.ancestor.clone().filter(|text| is_mark(text));
+        Descent {
+            cluster: origin.map(|(cluster, _)| cluster.map(|byte| format!("{byte:02x}")).concat()),
+            id: origin.map(|(_, id)| id),
+            marks: ancestor.into_iter().chain(family).chain([self.stamp()]).collect(),
+        }
+    }
+
+    /// What follows the time in the name of its staged folder.
+    pub(super) fn folder_suffix(&self) -> String {
+        format!("{}{}", self.descent().marks[0], self.stamp())
+    }
+
+    /// Stands for exactly this state. It leaves out the field that earlier releases do not read.
+    pub(super) fn stamp(&self) -> String {
+        let released = Self { ancestor: None, ..self.clone() };
+        mark(&serde_json::to_vec(&released).expect("a snapshot is JSON"))
+    }
+}
+
+/// The mark that a restored collection shares with its source. A clone has its family instead.
+pub(super) fn ancestor(restored: &Restored) -> Option<String> {
+    restored.staged.get(MARK_CHARS..2 * MARK_CHARS).filter(|text| is_mark(text)).map(str::to_owned)
+}
+
+fn family_mark(cluster: [u8; 16], family: CollectionId) -> String {
+    mark(&[&cluster[..], &family.0.to_le_bytes()[..]].concat())
+}
+
+fn mark(bytes: &[u8]) -> String {
+    format!("{:016x}", xxh3_64(bytes))
+}
+
+fn is_mark(text: &str) -> bool {
+    text.len() == MARK_CHARS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_mark_of_a_family_never_changes() {
+        assert_eq!(family_mark([7; 16], CollectionId(3)), "bb7a7cf5264f270e");
+    }
+
+    #[test]
+    fn the_folders_of_all_releases_tell_their_ancestor() {
+        let check = |staged: String, expected: Option<&str>| {
+            assert_eq!(ancestor(&Restored::new(staged, &[])).as_deref(), expected);
+        };
+        let [time, first, stamp] = ["0", "a", "b"].map(|digit| digit.repeat(MARK_CHARS));
+        check(format!("{time}{first}{stamp}"), Some(&first));
+        check(format!("{time}{stamp}"), Some(&stamp));
+        check(format!("{time}.1"), None);
+        check(time, None);
+    }
+}

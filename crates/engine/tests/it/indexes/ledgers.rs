@@ -1,0 +1,135 @@
+//! The recall of queries that are unlike the rows. The rows are chunks of documents, so each has many
+//! near siblings. The queries are new documents.
+
+use crate::blocking::{Blocking as _, until};
+use crate::fixture::{NAME, delete, filter, flush, hit_ids, one_column, open, range, search};
+use crate::searches::explain::explain;
+use std::ops::Range;
+use vicinal_engine::{Engine, Search, Write};
+use vicinal_planner::Grounds;
+use vicinal_storage::SimDisk;
+use vicinal_types::{ColumnId, Effort, Ids, IndexKind, IndexSpec, Metric, RowBatch, VectorInput};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+const DIM: usize = 96;
+const ROWS: i64 = 12_000;
+const CHUNKS: i64 = 40;
+const QUERIES: i64 = 200;
+
+fn noise(kind: u64, number: i64) -> impl Iterator<Item = f32> {
+    let hash = move |at| xxh3_64_with_seed(&number.to_le_bytes(), kind << 32 | at as u64);
+    (0..DIM).map(move |at| (hash(at) % 2_001) as f32 / 1_000.0 - 1.0)
+}
+
+fn document(number: i64) -> Vec<f32> {
+    noise(0, number % 12).zip(noise(1, number)).map(|(topic, own)| topic + 0.7 * own).collect()
+}
+
+fn chunk(id: i64) -> Vec<f32> {
+    let document = document(id % ROWS / CHUNKS);
+    document.iter().zip(noise(2, id)).map(|(document, own)| document + 0.2 * own).collect()
+}
+
+fn add_segment(engine: &Engine, ids: Range<i64>) {
+    let vectors = vec![(ColumnId(1), VectorInput::Floats(ids.clone().flat_map(chunk).collect()))];
+    let rows =
+        RowBatch { ids: Ids::Int(range(ids)), vectors, scalars: vec![], null_vectors: vec![] };
+    engine.write_blocking("", NAME, Write::Insert(rows), None).expect("an insert");
+    flush(engine);
+}
+
+fn loaded(disk: &SimDisk, kind: IndexKind, segments: i64) -> Engine {
+    let engine = open(disk).expect("an empty disk");
+    let spec = one_column(DIM, Metric::Cosine, IndexSpec { kind, ..IndexSpec::default() });
+    engine.create_collection("", spec, None).expect("a declaration");
+    (0..segments)
+        .for_each(|at| add_segment(&engine, at * ROWS / segments..(at + 1) * ROWS / segments));
+    engine
+}
+
+fn question(number: i64) -> Search {
+    Search::new(VectorInput::Floats(document(ROWS + number)), 10)
+}
+
+/// Checks that 200 searches have a recall of 0.95, within four standard errors. An answer tends to be
+/// right or wrong as a whole, and when audits are booked depends on the threads.
+fn check(engine: &Engine, what: &str, asked: impl Fn(i64) -> Search) {
+    let recall = |number| {
+        let truth = hit_ids(&search(engine, Search { effort: Effort::Exact, ..asked(number) }), 0);
+        let found = hit_ids(&search(engine, asked(number)), 0);
+        assert_eq!(found.len(), truth.len());
+        found.iter().filter(|id| truth.contains(id)).count() as f64 / truth.len() as f64
+    };
+    let recalls = Vec::from_iter((0..QUERIES).map(recall));
+    let mean = recalls.iter().sum::<f64>() / QUERIES as f64;
+    let error =
+        recalls.iter().map(|recall| (recall - mean).powi(2)).sum::<f64>().sqrt() / QUERIES as f64;
+    assert!(mean + 4.0 * error >= 0.95, "{what}: {mean} ± {error}");
+}
+
+/// The share of some new questions whose bound rests on users' queries.
+fn learned_share(engine: &Engine, first: i64) -> f64 {
+    let grounds = (first..first + 50)
+        .map(|number| search(engine, question(number)).report.recall.expect("a report").grounds);
+    grounds.filter(|grounds| matches!(grounds, Grounds::Queries(_))).count() as f64 / 50.0
+}
+
+fn teach(engine: &Engine) {
+    let mut first = QUERIES;
+    until("the questions were audited", || {
+        first += 50;
+        learned_share(engine, first) >= 0.9
+    });
+}
+
+#[test]
+fn the_first_queries_of_a_new_kind_get_their_recall() {
+    for (kind, segments) in [(IndexKind::Hnsw, 1), (IndexKind::Hnsw, 4), (IndexKind::IvfFlat, 1)] {
+        let engine = loaded(&SimDisk::new(1), kind, segments);
+        let check = |what, asked: &dyn Fn(i64) -> Search| {
+            check(&engine, &format!("{kind}, {segments}, {what}"), asked)
+        };
+        check("rows", &|number| Search::new(VectorInput::Floats(chunk(ROWS + 59 * number)), 10));
+        check("questions", &question);
+        check("one row", &|number| Search { k: 1, ..question(QUERIES + number) });
+        check("many rows", &|number| Search { k: 70, ..question(number) });
+        check("a filter", &|number| Search {
+            filter: Some(filter("id >= 7000")),
+            ..question(number)
+        });
+        delete(&engine, &Vec::from_iter((0..ROWS).filter(|id| id / CHUNKS % 5 < 3))).unwrap();
+        check("deleted rows", &question);
+        engine.close();
+    }
+}
+
+#[test]
+fn a_bound_comes_only_from_like_queries_and_outlasts_a_restart_and_a_merge() {
+    let disk = SimDisk::new(1);
+    let engine = loaded(&disk, IndexKind::Hnsw, 1);
+    let said = explain(&engine, question(0), true);
+    let reason = said.segments[0].ways[said.segments[0].chosen].reason;
+    assert!(reason.starts_with("no bound: too few searches like this one"), "{reason}");
+    assert_eq!(
+        said.recall.map(|recall| (recall.at_least, recall.grounds)),
+        Some((0.0, Grounds::Assumed))
+    );
+    let like = Search::new(VectorInput::Floats(chunk(ROWS)), 10);
+    let recall = search(&engine, like).report.recall.unwrap();
+    assert!(recall.at_least == 0.95 && matches!(recall.grounds, Grounds::Rows(_)), "{recall:?}");
+
+    teach(&engine);
+    check(&engine, "taught", question);
+    delete(&engine, &Vec::from_iter((0..ROWS).step_by(9))).unwrap();
+    engine.compact("", NAME, &vicinal_types::Cancel::never()).unwrap();
+    engine.close();
+    drop(engine);
+    let engine = open(&disk).unwrap();
+    let queries = VectorInput::Floats((ROWS - 5..ROWS).flat_map(document).collect());
+    let recall = search(&engine, Search::new(queries, 10)).report.recall.unwrap();
+    assert!(
+        recall.at_least > 0.0 && recall.grounds < Grounds::Codes,
+        "five queries teach nothing: {recall:?}"
+    );
+    engine.close();
+}

@@ -1,0 +1,235 @@
+//! Decides at each rung whether a search for a recall ends, goes on or tries another way.
+//!
+//! It ends at the first rung that the ledger vouches for. If there is none for its class, it compares
+//! all rows where that is cheap, or where audits have shown that no rung will do. Otherwise it goes on
+//! until several times the effort has found nothing new, and reports no bound.
+
+use super::class::{Route, Sorter};
+use super::ladder::{Ladder, RUNGS};
+use super::recall::Recall;
+use super::verdicts::{Verdict, Verdicts};
+use vicinal_types::Standing;
+
+/// A class is known, or has had its first look, once its audits times the share that may be missed
+/// reach these figures. For a recall of 0.95 those are 160 and 24 audits.
+const KNOWN: f32 = 8.0;
+const LOOKED_AT: f32 = 1.2;
+
+/// A scan of all rows is cheap up to this time.
+const CHEAP_NANOS: u64 = 200_000;
+
+/// Without a bound, the answer must have stayed the same over so many rungs, which is four times the
+/// effort. That is for a recall up to 0.95. Half the misses take one rung more.
+const STEADY_RUNGS: usize = 4;
+
+/// The same at the last rung that is cheaper than a scan.
+const STEADY_RUNGS_MIN: usize = 2;
+
+/// Nor does a walk without a bound end below this beam. It may be inside a tight cluster.
+const BLIND_BEAM_MIN: usize = 128;
+
+/// A walk gives up no earlier than after this part of the work of a scan. Its class may still improve.
+const TRIED_ONE_IN: u64 = 8;
+
+/// Expanding a vertex costs as much as scanning so many codes, or so many rows.
+const CODES_PER_VERTEX: u64 = 40;
+const ROWS_PER_VERTEX: u64 = 8;
+
+/// Where a scan of codes begins if nothing is known: eight rows are compared for each wanted one.
+pub(crate) const FIRST_OF_CODES: usize = 4;
+
+/// If lists do not suit a query, it walks unless the filter halves the rows more often than this.
+const WALKED_HALVINGS_MAX: u8 = 4;
+
+/// The plan of a search for a recall through one index.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Climb {
+    /// Its rungs.
+    pub ladder: Ladder,
+    /// The recall that was asked for.
+    pub asked: f32,
+    /// The rung that is searched first.
+    pub first: usize,
+    /// The effort from which a scan of the passing rows is faster.
+    pub(crate) effort_max: usize,
+    /// The time of that scan.
+    pub(crate) scan_nanos: u64,
+    /// Whether the index can scan its codes.
+    pub(crate) has_codes: bool,
+}
+
+/// What a search does after a rung.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Step {
+    /// It answers with what it has.
+    End(Recall),
+    /// It goes on to the climber's rung.
+    Higher,
+    /// It takes the [next way](Climb::instead).
+    GiveUp,
+}
+
+/// How much the ledger needs an audit of a search, most first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Need {
+    /// It could not judge the search, for lack of audits.
+    Blind,
+    /// The class has few audits, or few of users' queries.
+    Urgent,
+    /// More audits will still lower the effort.
+    Useful,
+    /// An audit only keeps watch.
+    Watch,
+}
+
+impl Climb {
+    /// The climb that follows if this one gives up. `None` stands for a scan of the rows.
+    pub fn instead(&self, verdicts: &Verdicts) -> Option<Self> {
+        let group = self.ladder.group;
+        let route = match group.route {
+            Route::Lists if group.halvings <= WALKED_HALVINGS_MAX => Route::Walk,
+            Route::Lists | Route::Walk if self.scans_codes() => Route::Codes,
+            Route::Lists | Route::Walk | Route::Codes | Route::Own => return None,
+        };
+        let ladder = self.ladder.by(route);
+        let usual =
+            verdicts.usual(ladder.group, self.asked).map_or(FIRST_OF_CODES, |usual| usual.0);
+        let first = if route == Route::Walk { 0 } else { usual };
+        ladder.has(first).then_some(Self { ladder, first, effort_max: usize::MAX, ..*self })
+    }
+
+    fn scans_codes(&self) -> bool {
+        self.has_codes && self.scan_nanos > CHEAP_NANOS
+    }
+
+    fn has(&self, rung: usize) -> bool {
+        self.ladder.has(rung) && self.ladder.effort(rung) <= self.effort_max
+    }
+
+    /// The cost of giving up a walk, in vertices.
+    fn scan_vertices(&self) -> u64 {
+        let each = if self.scans_codes() { CODES_PER_VERTEX } else { ROWS_PER_VERTEX };
+        self.ladder.passing / each + 2 * self.ladder.group.wanted() as u64
+    }
+}
+
+/// One query on its climb.
+#[derive(Debug)]
+pub struct Climber<'a> {
+    climb: Climb,
+    verdicts: &'a Verdicts,
+    sorter: Sorter,
+    /// The rung that is being searched.
+    pub rung: usize,
+    /// The need for an audit, as of the last rung.
+    pub need: Need,
+    /// The key of the last wanted row, and the rung at which it was first seen.
+    last: f32,
+    steady_since: usize,
+}
+
+impl<'a> Climber<'a> {
+    /// A query before its first rung.
+    pub fn new(climb: Climb, verdicts: &'a Verdicts, sorter: Sorter) -> Self {
+        let rung = climb.first;
+        Self {
+            climb,
+            verdicts,
+            sorter,
+            rung,
+            need: Need::Watch,
+            last: f32::NAN,
+            steady_since: rung,
+        }
+    }
+
+    /// The effort of the rung that is being searched.
+    pub fn effort(&self) -> usize {
+        self.climb.ladder.effort(self.rung)
+    }
+
+    /// Takes what the present rung has found.
+    pub fn judge(&mut self, standing: &Standing) -> Step {
+        let is_whole = standing.last < f32::INFINITY;
+        if standing.last != self.last || !is_whole {
+            self.last = standing.last;
+            self.steady_since = self.rung;
+        }
+        let classes = self.sorter.classes(standing);
+        let alone = self.verdicts.of(classes.alone);
+        let led = classes.led.map_or(alone, |class| self.verdicts.of(class));
+        let asked = self.climb.asked;
+        let is_known = led.is_some_and(|verdict| verdict.audits * (1.0 - asked) >= KNOWN);
+        self.need = match led.map_or(0.0, |verdict| verdict.queries * (1.0 - asked)) {
+            _ if !is_known => Need::Urgent,
+            ..LOOKED_AT => Need::Urgent,
+            ..KNOWN => Need::Useful,
+            _ => Need::Watch,
+        };
+        let vouch = |rung: usize| {
+            let of = |verdict: Option<&Verdict>| verdict?.marks[rung].vouch(asked);
+            of(led).or_else(|| of(alone.filter(|_| !is_known)))
+        };
+        if let Some(recall) = vouch(self.rung).filter(|_| is_whole) {
+            return Step::End(recall);
+        }
+        let goal = (self.rung + 1..RUNGS).find(|rung| vouch(*rung).is_some());
+        match goal {
+            Some(goal) if self.pays(goal, standing) => self.rise(goal),
+            Some(_) => self.give_up(standing),
+            None if is_known => self.give_up(standing),
+            None => self.go_blind(standing),
+        }
+    }
+
+    fn is_walk(&self) -> bool {
+        self.climb.ladder.group.route == Route::Walk
+    }
+
+    /// Whether the way to a rung is cheaper than giving up.
+    fn pays(&self, goal: usize, standing: &Standing) -> bool {
+        let more = (self.climb.ladder.effort(goal) - self.effort()) as u64;
+        // The first vertices lead to the query, and do not grow with the beam.
+        let each = (standing.vertices / (self.effort() as u64 + 16)).max(1);
+        self.climb.has(goal) && (!self.is_walk() || more * each <= self.climb.scan_vertices())
+    }
+
+    /// A walk takes every rung, as its audits do.
+    fn rise(&mut self, goal: usize) -> Step {
+        self.rung = if self.is_walk() { self.rung + 1 } else { goal };
+        Step::Higher
+    }
+
+    fn give_up(&mut self, standing: &Standing) -> Step {
+        let is_early = standing.vertices < self.climb.scan_vertices() / TRIED_ONE_IN;
+        if self.is_walk() && is_early && self.climb.has(self.rung + 1) {
+            return self.rise(self.rung + 1);
+        }
+        Step::GiveUp
+    }
+
+    /// The step of a search whose class has too few audits.
+    fn go_blind(&mut self, standing: &Standing) -> Step {
+        self.need = Need::Blind;
+        if self.climb.scan_nanos <= CHEAP_NANOS {
+            return self.give_up(standing);
+        }
+        #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
+        let stricter = ((0.05 / (1.0 - self.climb.asked)).log2() + 0.5) as usize;
+        let needed = STEADY_RUNGS + stricter.min(RUNGS);
+        let steady = self.rung - self.steady_since;
+        let is_wide = !self.is_walk() || self.effort() >= BLIND_BEAM_MIN;
+        let is_last = !self.climb.has(self.rung + 1);
+        if is_wide && (steady >= needed || is_last && steady >= STEADY_RUNGS_MIN) {
+            return Step::End(Recall::assumed(self.climb.asked));
+        }
+        let nearest = self.rung + if self.is_walk() { 1 } else { STEADY_RUNGS_MIN };
+        match (nearest..=self.rung + needed).rfind(|goal| self.climb.has(*goal)) {
+            Some(goal) if standing.vertices < self.climb.scan_vertices() => self.rise(goal),
+            Some(_) | None => Step::GiveUp,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

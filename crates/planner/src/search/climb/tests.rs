@@ -1,0 +1,156 @@
+//! Climbs over made-up audits.
+
+use super::*;
+use crate::{Audit, Class, EffortUnit, Grounds, Ledger, Rerun, Rivalry};
+use vicinal_types::Bearing;
+
+const BEARING: Bearing = Bearing { average: 1.0, span: 1.0, is_open: false, distance: 1.0 };
+const ROWS: u64 = 1_000_000;
+
+fn climb(route: Route, k: usize) -> Climb {
+    let ladder = Ladder::new(route, EffortUnit::Candidates, k, ROWS, ROWS);
+    Climb {
+        ladder,
+        asked: 0.95,
+        first: 0,
+        effort_max: usize::MAX,
+        scan_nanos: u64::MAX,
+        has_codes: true,
+    }
+}
+
+fn standing(contrast: f32) -> Standing {
+    Standing {
+        first: 0.9 * (1.0 - contrast),
+        last: 1.0 - contrast,
+        passing_links: None,
+        vertices: 0,
+    }
+}
+
+/// An audit that misses its nearest row below the rung `whole`.
+fn audit(route: Route, standing: Standing, whole: usize) -> Audit {
+    let keys = |from: u8| Vec::from_iter((from..from + 10).map(f32::from));
+    let rerun = |rung| Some(Rerun { standing, keys: keys(u8::from(rung < whole)), visits: 50 });
+    let sorter = climb(route, 10).ladder.sorter(BEARING, Rivalry::NONE);
+    Audit { sorter, is_row: true, truth: keys(0), reruns: (0..=whole).map(rerun).collect() }
+}
+
+fn booked(mut ledger: Ledger, count: usize, audit: &Audit) -> Ledger {
+    (0..count).for_each(|_| ledger.book(audit));
+    ledger
+}
+
+fn rows(count: usize) -> Ledger {
+    booked(Ledger::default(), count, &audit(Route::Walk, standing(0.67), 3))
+}
+
+/// The rungs that are searched, and the grounds of the answer unless the search gives up.
+fn run(climb: Climb, ledger: &Ledger, standing: Standing) -> (Vec<usize>, Option<Grounds>) {
+    let verdicts = Verdicts::new(ledger);
+    let mut climber = Climber::new(climb, &verdicts, climb.ladder.sorter(BEARING, Rivalry::NONE));
+    let mut rungs = Vec::new();
+    loop {
+        rungs.push(climber.rung);
+        match climber.judge(&standing) {
+            Step::Higher => {}
+            Step::GiveUp => return (rungs, None),
+            Step::End(recall) => {
+                assert_eq!(recall.at_least == 0.0, recall.grounds == Grounds::Assumed);
+                return (rungs, Some(recall.grounds));
+            }
+        }
+    }
+}
+
+fn walk(ledger: &Ledger, contrast: f32) -> (usize, Option<Grounds>) {
+    let (rungs, grounds) = run(climb(Route::Walk, 10), ledger, standing(contrast));
+    (rungs.len() - 1, grounds)
+}
+
+#[test]
+fn a_walk_ends_where_enough_audits_of_its_class_have_found_enough() {
+    assert_eq!(walk(&rows(25), 0.67), (3, Some(Grounds::Rows(25))));
+    assert_eq!(walk(&rows(23), 0.67), (9, Some(Grounds::Assumed)));
+}
+
+#[test]
+fn audits_speak_for_easier_classes_and_with_caution_for_the_next_harder_one() {
+    let ends = [0.87, 0.62, 0.52].map(|contrast| walk(&rows(500), contrast));
+    let rows = Some(Grounds::Rows(500));
+    assert_eq!(ends, [(3, rows), (6, rows), (9, Some(Grounds::Assumed))]);
+}
+
+#[test]
+fn a_search_for_one_row_goes_by_what_was_missed_of_the_nearest() {
+    let end =
+        |k| run(Climb { asked: 0.8, ..climb(Route::Walk, k) }, &rows(500), standing(0.67)).0.len();
+    assert_eq!([1, 10].map(end), [4, 1]);
+}
+
+#[test]
+fn neither_rows_nor_queries_are_outvoted() {
+    let query = |whole| Audit { is_row: false, ..audit(Route::Walk, standing(0.67), whole) };
+    assert_eq!(walk(&booked(rows(30), 5_000, &query(0)), 0.67).0, 3);
+    assert_eq!(walk(&booked(rows(1_000), 12, &query(6)), 0.67).0, 6);
+}
+
+#[test]
+fn searches_for_stored_vectors_speak_only_for_themselves() {
+    let hit = Standing { first: 0.0, ..standing(0.25) };
+    let ledger = booked(Ledger::default(), 500, &audit(Route::Walk, hit, 0));
+    assert_eq!(run(climb(Route::Walk, 10), &ledger, hit).0, [0]);
+    assert_eq!(walk(&ledger, 0.25).1, Some(Grounds::Assumed));
+}
+
+#[test]
+fn rows_are_compared_where_that_is_cheap_or_no_rung_will_do() {
+    let cheap = Climb { scan_nanos: CHEAP_NANOS, ..climb(Route::Walk, 10) };
+    assert_eq!(run(cheap, &Ledger::default(), standing(0.67)).1, None);
+    assert_eq!(cheap.instead(&Verdicts::default()), None);
+    let hopeless = booked(Ledger::default(), 200, &audit(Route::Walk, standing(0.67), RUNGS));
+    assert_eq!(walk(&hopeless, 0.67).1, None);
+    let codes = climb(Route::Walk, 10).instead(&Verdicts::default()).unwrap();
+    assert_eq!(
+        (codes.ladder.group.route, codes.instead(&Verdicts::default())),
+        (Route::Codes, None)
+    );
+}
+
+#[test]
+fn other_indexes_go_straight_to_the_rung_of_their_class() {
+    let ledger = booked(Ledger::default(), 50, &audit(Route::Own, standing(0.67), 6));
+    let end = |contrast| run(climb(Route::Own, 10), &ledger, standing(contrast));
+    assert_eq!(end(0.67), (vec![0, 6], Some(Grounds::Rows(50))));
+    assert_eq!(end(0.25), (vec![0, 4], Some(Grounds::Assumed)));
+}
+
+#[test]
+fn a_larger_index_inherits_at_higher_rungs() {
+    assert_eq!(
+        [0.5, 1.1, 2.0, 4.0].map(|times| walk(&rows(500).grown(times), 0.67).0),
+        [3, 3, 4, 6]
+    );
+}
+
+#[test]
+fn keys_that_are_no_numbers_end_every_climb_without_a_bound() {
+    for contrast in [f32::NAN, f32::NEG_INFINITY] {
+        for route in [Route::Walk, Route::Own] {
+            assert_eq!(run(climb(route, 10), &rows(500), standing(contrast)).1, None);
+        }
+    }
+}
+
+/// Stored ledgers depend on these figures.
+#[test]
+fn classes_and_rungs_stay_as_they_are() {
+    let ladder = Ladder::new(Route::Codes, EffortUnit::Candidates, 70, ROWS, ROWS / 7);
+    let sorter =
+        ladder.sorter(Bearing { distance: 0.5, ..BEARING }, Rivalry { bar: 0.02, share: 0.5 });
+    let classes = sorter.classes(&Standing { passing_links: Some(0.05), ..standing(0.67) });
+    assert_eq!(classes.alone.numbers(), [1, 6, 3, 0, -1, -2, 13]);
+    assert_eq!(Class::from_numbers([1, 6, 3, 3, -1, -2, 20]), classes.led);
+    let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own];
+    assert_eq!(routes.map(|route| ladder.by(route).effort(3)), [170, 566, 15, 283]);
+}

@@ -1,0 +1,237 @@
+//! Runs the audits of a segment's indexes: finds the true neighbours, and searches at each rung.
+
+use crate::auditor::{Asked, Auditor, Batch, Find, Setting, keys, reruns};
+use crate::memory::{GrowingGraph, MemoryView};
+use crate::sealed::{BuiltIndex, PartialIndex};
+use crate::view::SegmentView;
+use std::sync::Arc;
+use vicinal_index::{
+    Index, Neighbor, RowQueries, Scratch, Search, SearchError, Vectors, recall_of, truths,
+    visits_of,
+};
+use vicinal_planner::{Audit, Indexed, Rivalry, Route};
+use vicinal_types::{Bitmap, Cancel, Result, Stopped};
+
+/// The stored rows that share one pass over all rows.
+pub const AUDITED_TOGETHER: usize = 64;
+
+/// Queries under several filters share a pass over all rows if more than one in this many passes.
+const ROWS_PER_PASSING: usize = 16;
+
+/// That pass keeps so many times the rows that it should take to find enough that pass.
+const SPARE: usize = 4;
+
+/// An index that has a ledger.
+pub enum Audited<'a> {
+    /// That of a sealed segment, with its rows.
+    Built(&'a BuiltIndex, &'a Vectors),
+    /// That of a frequent filter.
+    Partial(Arc<PartialIndex>),
+    /// That of a segment in memory.
+    Growing(&'a GrowingGraph, &'a MemoryView),
+}
+
+/// The audits of one batch.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AuditCount {
+    /// Those of users' queries.
+    pub queries: usize,
+    /// Those of stored rows.
+    pub rows: usize,
+}
+
+impl SegmentView {
+    /// Its indexes that have a ledger.
+    pub fn audited(&self) -> Vec<Audited<'_>> {
+        let mut all = Vec::new();
+        let memory = match self {
+            Self::Memory(memory) => Some(memory),
+            Self::Sealed(sealed) => {
+                for built in &sealed.indexes {
+                    let part = sealed.file.rows.vectors_at_hand(built.column);
+                    all.extend(part.map(|part| Audited::Built(built, &part.vectors)));
+                    all.extend(built.partial.values().into_iter().map(Audited::Partial));
+                }
+                sealed.retained.as_ref().map(|retained| &*retained.memory)
+            }
+        };
+        if let Some(memory) = memory {
+            all.extend(memory.graphs.iter().map(|graph| Audited::Growing(graph, memory)));
+        }
+        all
+    }
+}
+
+impl Audited<'_> {
+    /// The keeper of its ledger.
+    pub fn auditor(&self) -> &Auditor {
+        match self {
+            Self::Built(built, _) => &built.auditor,
+            Self::Partial(partial) => &partial.auditor,
+            Self::Growing(graph, _) => &graph.auditor,
+        }
+    }
+
+    /// Does the waiting audits that are needed most. If they fail, they are not tried again.
+    ///
+    /// # Errors
+    /// If `cancel` says to stop, or an engine fails.
+    pub fn audit(&self, scratch: &mut Scratch, cancel: &Cancel) -> Result<AuditCount> {
+        let auditor = self.auditor();
+        let Some(batch) = auditor.take() else { return Ok(AuditCount::default()) };
+        match (self, &batch) {
+            (Self::Built(built, vectors), _) => {
+                let auditing = Auditing { auditor, index: &built.index(), vectors, cancel };
+                auditing.book(&batch, Some(built), scratch)?;
+            }
+            (Self::Partial(partial), _) => {
+                let auditing = Auditing {
+                    auditor,
+                    index: partial.index(),
+                    vectors: partial.vectors(),
+                    cancel,
+                };
+                auditing.book(&batch, None, scratch)?;
+            }
+            (Self::Growing(graph, memory), Batch::Queries(all)) => {
+                for Asked { query, setting, rivalry, served, .. } in all {
+                    let audit = graph.audit(memory, query, setting, *rivalry, scratch, cancel)?;
+                    auditor.book(&audit, *served);
+                }
+            }
+            // It cannot hide a row, and audits some just before it takes them in.
+            (Self::Growing(..), Batch::Rows { .. }) => return Ok(AuditCount::default()),
+        }
+        auditor.publish();
+        Ok(match batch {
+            Batch::Queries(all) => AuditCount { queries: all.len(), rows: 0 },
+            Batch::Rows { .. } => AuditCount { queries: 0, rows: AUDITED_TOGETHER },
+        })
+    }
+}
+
+/// The audits of a built index.
+pub struct Auditing<'a> {
+    /// The keeper of its ledger.
+    pub auditor: &'a Auditor,
+    /// The index.
+    pub index: &'a Index,
+    /// Its rows.
+    pub vectors: &'a Vectors,
+    /// Stops the audits.
+    pub cancel: &'a Cancel,
+}
+
+impl Auditing<'_> {
+    /// Audits a batch of stored rows, as searches for `k` of all rows. It books nothing.
+    ///
+    /// # Errors
+    /// If it is stopped, or an engine fails.
+    pub fn plain_rows(&self, k: usize, seed: u64) -> Result<Vec<Audit>, SearchError> {
+        let rows = self.vectors.len();
+        let ladder = Indexed::new(self.index.params(), rows.into()).ladder(k, rows.into());
+        self.rows(&Setting { ladder, allowed: None, rows }, seed, &mut Scratch::default())
+    }
+
+    fn rows(
+        &self,
+        setting: &Setting,
+        seed: u64,
+        scratch: &mut Scratch,
+    ) -> Result<Vec<Audit>, SearchError> {
+        let Self { auditor, index, vectors, cancel } = *self;
+        let Setting { ladder, allowed, .. } = setting;
+        let rows =
+            RowQueries::draw(index, vectors, allowed.as_deref(), AUDITED_TOGETHER, seed, cancel)?;
+        let wanted = ladder.group.wanted();
+        let mut audits = Vec::new();
+        for (at, truth) in rows.truths(wanted, cancel)?.iter().enumerate() {
+            let find: Find<'_> = &|effort, guide, scratch| {
+                rows.attempt(at, &Search::new(wanted, effort), guide, scratch, cancel)
+            };
+            let reruns = reruns(ladder, truth, find, |work| visits_of(index, work), scratch)?;
+            let bearing = auditor.gauge(vectors).bearing(rows.vector(at), scratch);
+            let sorter = ladder.sorter(bearing, Rivalry::NONE);
+            audits.push(Audit { sorter, is_row: true, truth: keys(truth), reruns });
+        }
+        Ok(audits)
+    }
+
+    /// Audits a batch and books it. A segment's own index also measures its drift.
+    fn book(
+        &self,
+        batch: &Batch,
+        built: Option<&BuiltIndex>,
+        scratch: &mut Scratch,
+    ) -> Result<(), SearchError> {
+        let Self { auditor, index, vectors, cancel } = *self;
+        let all = match batch {
+            Batch::Queries(all) => all,
+            Batch::Rows { setting, seed } => {
+                self.rows(setting, *seed, scratch)?
+                    .iter()
+                    .for_each(|audit| auditor.book(audit, None));
+                return Ok(());
+            }
+        };
+        for (asked, truth) in all.iter().zip(self.true_neighbors(all)?) {
+            let Asked { query, setting: Setting { ladder, allowed, .. }, .. } = asked;
+            let allowed = allowed.as_deref();
+            let allowed_count = allowed.map(Bitmap::count);
+            let find: Find<'_> = &|effort, guide, scratch| {
+                let search =
+                    Search { allowed, allowed_count, ..Search::new(ladder.group.wanted(), effort) };
+                index.attempt(vectors, query, &search, guide, scratch, cancel)
+            };
+            let reruns = reruns(ladder, &truth, find, |work| visits_of(index, work), scratch)?;
+            let sorter =
+                ladder.sorter(auditor.gauge(vectors).bearing(query, scratch), asked.rivalry);
+            auditor
+                .book(&Audit { sorter, is_row: false, truth: keys(&truth), reruns }, asked.served);
+            let is_plain = ladder.group.halvings == 0 && ladder.group.route != Route::Codes;
+            if let Some(built) = built.filter(|_| asked.is_fair && is_plain)
+                && let Some(curve) = built.measured()
+                && let Some(truth) = truth.get(..curve.k as usize)
+            {
+                built.learn(&recall_of(
+                    index,
+                    vectors,
+                    (query, truth),
+                    allowed,
+                    curve,
+                    scratch,
+                    cancel,
+                )?);
+            }
+        }
+        Ok(())
+    }
+
+    /// The nearest allowed rows of searches that want equally many.
+    fn true_neighbors(&self, all: &[Asked]) -> Result<Vec<Vec<Neighbor>>, Stopped> {
+        let Self { vectors, cancel, .. } = *self;
+        let Some(Asked { setting: first, .. }) = all.first() else { return Ok(Vec::new()) };
+        let k = first.ladder.group.wanted();
+        let queries = Vec::from_iter(all.iter().map(|asked| &asked.query[..])).concat();
+        let mask = |setting: &Setting| setting.allowed.as_ref().map(Arc::as_ptr);
+        if all.iter().all(|asked| mask(&asked.setting) == mask(first)) {
+            return truths(vectors, &queries, k, first.allowed.as_deref(), cancel);
+        }
+        let rarity = all.iter().map(|asked| 1_usize << asked.setting.ladder.group.halvings).max();
+        let mut nearest = match rarity {
+            Some(rarity @ ..ROWS_PER_PASSING) => {
+                truths(vectors, &queries, k * rarity * SPARE, None, cancel)?
+            }
+            Some(_) | None => vec![Vec::new(); all.len()],
+        };
+        for (asked, nearest) in all.iter().zip(&mut nearest) {
+            let allowed = asked.setting.allowed.as_deref();
+            nearest.retain(|near| allowed.is_none_or(|allowed| allowed.contains(near.row)));
+            nearest.truncate(k);
+            if nearest.len() < k {
+                *nearest = truths(vectors, &asked.query, k, allowed, cancel)?.concat();
+            }
+        }
+        Ok(nearest)
+    }
+}
