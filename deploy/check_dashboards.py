@@ -25,7 +25,7 @@ PATIENCE_S = 30
 # A healthy single server may lack these. They need a cluster, a store, TLS, a collector, a
 # control group, a schedule, an index or a failure.
 RARE = re.compile(
-    r"vicinal_(cluster_|shards_|replica_|leader_|(reads|writes)_forwarded|searches_hedged|tier_|store_"
+    r"vicinal_(cluster_|node_away|shards_|replica_|leader_|(reads|writes)_forwarded|searches_hedged|tier_|store_"
     r"|backup_|tls_|traces_|cpu_throttled|recall_drift|index_bytes|audit_dropped|findings|slow_requests)"
 )
 VARIABLES = {"$job": "vicinal", "$instance": ".*", "$__rate_interval": "1m"}

@@ -1518,7 +1518,7 @@ export type plain_Embedding = {
 
 /** The fraction of the true nearest rows that searches like this one find. It is an average over queries, not the recall of a single answer. */
 export type plain_ExpectedRecall = {
-  /** A lower bound that holds in 95 of 100 cases. Segments without measurements count as recall 0, weighted by their share of the rows. Each segment is assumed to have the same recall on its share of the neighbours as when searched alone. */
+  /** A lower bound of that mean, from checked searches like this one. It is the lowest bound of any segment, and 0 if one has none. In a batch, a query without a bound counts as 0. */
   at_least: number;
   grounds: vicinal_v1_RecallGrounds;
   /** The expected recall, 0 to 1. */
@@ -3043,7 +3043,7 @@ export type vicinal_v1_Examples = {
 
 /** The fraction of the true nearest rows that searches like this one find. It is an average over queries, not the recall of a single answer. */
 export type vicinal_v1_ExpectedRecall = {
-  /** A lower bound that holds in 95 of 100 cases. Segments without measurements count as recall 0, weighted by their share of the rows. Each segment is assumed to have the same recall on its share of the neighbours as when searched alone. */
+  /** A lower bound of that mean, from checked searches like this one. It is the lowest bound of any segment, and 0 if one has none. In a batch, a query without a bound counts as 0. */
   atLeast?: number | undefined;
   grounds?: vicinal_v1_RecallGrounds | undefined;
   /** The expected recall, 0 to 1. */
@@ -4175,7 +4175,7 @@ export type vicinal_v1_ReadOptions = {
   timeoutMs?: number | undefined;
 };
 
-/** The evidence for an expected recall. With several segments, the weakest is reported. - `RECALL_GROUNDS_EXACT`: All rows that pass are compared, so the recall is 1. - `RECALL_GROUNDS_QUERIES`: Mostly user queries, replayed and compared with the exact answer. - `RECALL_GROUNDS_ROWS`: Rows of the segment used as queries, each excluded from its own search. Real queries miss more, by a varying amount, and the bound allows for that. - `RECALL_GROUNDS_NOTHING`: Nothing has been measured yet, so typical values are used. - `RECALL_GROUNDS_CODES`: Rows that wait for their index are prefiltered by codes. This skips most rows, and misses at worst one neighbour in a thousand. */
+/** The evidence for an expected recall. With several segments, the weakest is reported. - `RECALL_GROUNDS_EXACT`: All rows that pass are compared, so the recall is 1. - `RECALL_GROUNDS_QUERIES`: Mostly user queries, replayed and compared with the exact answer. - `RECALL_GROUNDS_ROWS`: Rows of the segment used as queries, each excluded from its own search. Only those count whose search went like this one. - `RECALL_GROUNDS_NOTHING`: Too few searches like this one were checked, so `mean` is only an estimate. - `RECALL_GROUNDS_CODES`: Rows that wait for their index are prefiltered by codes. This skips most rows, and misses at worst one neighbour in a thousand. */
 export type vicinal_v1_RecallGrounds = "RECALL_GROUNDS_UNSPECIFIED" | "RECALL_GROUNDS_EXACT" | "RECALL_GROUNDS_QUERIES" | "RECALL_GROUNDS_ROWS" | "RECALL_GROUNDS_NOTHING" | "RECALL_GROUNDS_CODES";
 
 /** Finds rows that are like some examples and unlike others. Scores and their direction are those of Nearest in the same column. No stage of the tree finds a row that is an example. */
@@ -4389,6 +4389,8 @@ export type vicinal_v1_RestoredSnapshot = {
   collections?: Array<vicinal_v1_RestoredCollection> | undefined;
   /** The snapshot's id. */
   snapshot?: string | undefined;
+  /** Names each wanted collection that the backup could not read, and so lacks or has in an older state. */
+  warnings?: Array<string> | undefined;
 };
 
 export type vicinal_v1_RestoredTenant = {
@@ -4400,6 +4402,8 @@ export type vicinal_v1_RestoredTenant = {
   rows?: string | undefined;
   /** The snapshot's id. */
   snapshot?: string | undefined;
+  /** Says so if the backup could not read the collection, and has it in an older state. */
+  warnings?: Array<string> | undefined;
 };
 
 export type vicinal_v1_RevokeRightRequest = {
@@ -4668,7 +4672,7 @@ export type vicinal_v1_SearchParams = {
   effort?: number | undefined;
   /** Compare with every row. The answer is the first k rows by score and then by id, regardless of segment layout. Paging by `offset` therefore neither repeats nor loses rows, as long as nothing is written. Other searches also order ties by id, but which tied rows end an answer may change when segments change. */
   exact?: boolean | undefined;
-  /** Target mean recall; above 0, at most 1. The effort is chosen from the curves measured when the segments were indexed. */
+  /** Target mean recall; above 0, at most 1. The search ends where checked searches like it have found so much. */
   minRecall?: number | undefined;
 };
 

@@ -466,6 +466,6 @@ mod tests {
     fn what_was_not_done_is_not_told() {
         let analysis =
             SegmentAnalysis { us: 12.34, distances: 7, found: 3, ..SegmentAnalysis::default() };
-        assert_eq!(work(&analysis), "12.3 µs: 7 distances, 3 found, on ");
+        assert_eq!(work(&analysis), "12.3 µs: 7 distances, 3 found");
     }
 }

@@ -53,10 +53,10 @@ export const flows = {
     await visit.confirm("Grant");
     await visit.sees("read on default/orders");
     await visit.click("Grant a right");
-    await visit.fill({ Role: "auditor", Right: "read", Scope: "default/ledger" });
+    await visit.fill({ Role: "auditor", Right: "read", Scope: "default/orders" });
     await visit.page.getByLabel("With history").check();
     await visit.confirm("Grant");
-    await visit.sees("read on default/ledger, with history");
+    await visit.sees("read on default/orders, with history");
     await visit.click("New key");
     await visit.fill({ Name: "acme", "Claims for row rules, one on each line": "tenant=acme", "Requests a second": "500" });
     await visit.page.getByLabel("tenant", { exact: true }).check();

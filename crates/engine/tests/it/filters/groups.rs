@@ -228,14 +228,14 @@ fn few_groups_take_an_index_and_not_a_scan() {
     let (kind, codes) = (IndexKind::Hnsw, IndexCodes::Inlined);
     let (_, engine, rows) = collection(IndexSpec { kind, codes, ..IndexSpec::default() });
     for column in ["at", "doc"] {
-        let mut distances = 0;
-        for query in (0..10).map(data::query) {
-            let asked = search_for(&query, column, (3, 1, 0));
-            distances += fixture::search(&engine, asked).report.distances;
-        }
-        // The growing segment is always scanned.
-        let all = 10 * rows.len() as u64;
-        assert!(distances < all * 3 / 4, "{column}: {distances} of {all}");
+        let mut queries = (0..).map(data::query);
+        // So few rows are scanned until such searches were audited. The growing segment always is.
+        crate::blocking::until("the index answers", || {
+            let asked =
+                queries.by_ref().take(10).map(|query| search_for(&query, column, (3, 1, 0)));
+            let distances = asked.map(|asked| fixture::search(&engine, asked).report.distances);
+            distances.sum::<u64>() < 10 * rows.len() as u64 * 3 / 4
+        });
     }
     engine.close();
 }

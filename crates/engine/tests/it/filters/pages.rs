@@ -115,7 +115,8 @@ fn a_page_costs_what_is_passed_over_until_it_costs_an_exact_search() {
     assert!(came >= 390, "{came} of the first 400");
     let distances: Vec<_> = reports.iter().map(|report| report.distances).collect();
     assert!(distances[..3].is_sorted() && distances[0] < 2_000, "{distances:?}");
-    assert!(distances.iter().all(|distances| *distances <= 30_000), "{distances:?}");
+    // A graph that is asked for a sixteenth of its rows compares with all, and a scan may follow.
+    assert!(distances.iter().all(|distances| *distances <= 2 * 20_000), "{distances:?}");
     assert!(distances[100..].iter().all(|distances| *distances == 20_000), "{distances:?}");
     engine.close();
 }
