@@ -101,7 +101,7 @@ async fn two_weeks(bug: Option<Bug>) -> Option<Vec<u64>> {
     let [store, away] = ["store", "away"].map(|name| directory.path().join(name));
     let [mut site, other] = [1, 2].map(|number| Site::new(number, &store, &clock, bug));
     site.add("docs");
-    other.add("notes");
+    other.add("docs");
     other.tend().await.unwrap();
     let ([url, label], databases) = (Default::default(), vec![String::new()]);
     let manual =
@@ -131,7 +131,10 @@ async fn two_weeks(bug: Option<Bug>) -> Option<Vec<u64>> {
         assert_eq!(site.tend().await.is_err(), (88..100).contains(&(minute / 60)), "{minute}");
         clock.advance(Duration::from_secs(300));
     }
-    assert_eq!(Site::new(3, &store, &clock, None).restore(None).await.unwrap(), [false; 2]);
+    // Two unrelated clusters have a collection `docs`, and only one has `later`.
+    let third = Site::new(3, &store, &clock, None);
+    assert!(third.restore(None).await.unwrap_err().to_string().contains("may mean different"));
+    assert_eq!(third.restore(Some("later".into())).await.unwrap(), [false]);
     Some(site.hours().await)
 }
 
