@@ -56,5 +56,5 @@ pub use rpc::{Requirement, Rpc};
 pub use sequel::Sequel;
 pub use shapes::{Content, Shape, Shapes, too_deep};
 pub use trace::Trace;
-pub use watch::{look, spend};
+pub use watch::{foresee, look, spend};
 pub use windows::{Stretches, Windows, add_node, fill_percentiles};

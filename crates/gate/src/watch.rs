@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use vicinal_types::{Clock as _, Stopped, SystemClock};
 
 /// Bytes between two looks. They take a few milliseconds at most.
@@ -80,6 +80,21 @@ pub fn look() -> Result<(), Stopped> {
     wanted
 }
 
+/// [Looks](look) before work that cannot be stopped. The request ends at once if that `outlasts` the time
+/// which is left.
+///
+/// # Errors
+/// As [`look`].
+pub fn foresee(outlasts: impl FnOnce(Duration) -> bool) -> Result<(), Stopped> {
+    let Some(watch) = WATCHED.with_borrow(Clone::clone) else { return Ok(()) };
+    let now = SystemClock.now();
+    let deadline = *watch.deadline.lock();
+    if deadline.is_some_and(|deadline| outlasts(deadline.saturating_duration_since(now))) {
+        watch.end_by(now);
+    }
+    look()
+}
+
 /// Whether this thread runs a request aside. One request can pass the gate within another.
 pub(crate) fn is_watching() -> bool {
     WATCHED.with_borrow(Option::is_some)
@@ -96,5 +111,21 @@ pub(crate) fn watched<T>(watch: &Arc<Watch>, step: impl FnOnce() -> T) -> T {
 impl Drop for Ending {
     fn drop(&mut self) {
         WATCHED.set(None);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn work_that_would_outlast_the_deadline_is_not_begun() {
+        let watch = Arc::new(Watch::default());
+        let hour = Duration::from_secs(3_600);
+        let begin = |hours| watched(&watch, || foresee(|left| hour * hours > left));
+        assert_eq!(begin(3), Ok(()), "there is no deadline");
+        watch.end_by(SystemClock.now() + 2 * hour);
+        assert_eq!([1, 3].map(begin), [Ok(()), Err(Stopped::Deadline)]);
+        assert_eq!(watch.stopped(), Some(Stopped::Deadline));
     }
 }

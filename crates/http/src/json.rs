@@ -1,5 +1,6 @@
 //! Reads JSON piece by piece, so that each fault is told with its place.
 
+mod passes;
 mod wording;
 
 use serde::de::value::MapDeserializer;
@@ -13,6 +14,7 @@ use vicinal_forms::SHOWN_MAX;
 use vicinal_gate::{TEXT_BYTES_MAX, check_text, look, spend};
 use vicinal_types::{Error, Result, limits};
 
+pub(crate) use passes::before_pass;
 pub(crate) use vicinal_forms::{AnyCase, at, shown};
 pub(crate) use wording::HALF_PAIR;
 
@@ -127,6 +129,7 @@ pub(crate) struct Keys<'a> {
 impl<'a> Keys<'a> {
     /// A key whose value is `null` counts as left out.
     pub(crate) fn of(text: &'a [u8]) -> Result<Self> {
+        before_pass(text)?;
         let mut from = serde_json::Deserializer::from_slice(text);
         let read = from.deserialize_map(Object(KEYS_MAX)).and_then(|all| from.end().map(|()| all));
         let mut left = read.map_err(|error| Error::invalid(parse_error(&error)))?;
@@ -162,6 +165,8 @@ impl<'a> Keys<'a> {
         let own: Entries<'_> =
             self.left.extract_if(.., |(key, _)| fields.contains(&key.as_ref())).collect();
         spend(own.iter().map(|(_, value)| value.get().len()).sum())?;
+        let before_passes = || own.iter().try_for_each(|(_, value)| before_pass(value.get()));
+        before_passes()?;
         let from = || {
             let pairs = own.iter().map(|(key, value)| (key.as_ref(), *value));
             MapDeserializer::<_, serde_json::Error>::new(pairs)
@@ -171,6 +176,7 @@ impl<'a> Keys<'a> {
             return Ok(read);
         }
         look()?;
+        before_passes()?;
         serde_path_to_error::deserialize(from()).map_err(|error| {
             match described(error.path()).as_str() {
                 "" => Error::invalid(reason(error.inner())),
@@ -219,16 +225,19 @@ pub(crate) fn raw(value: &impl serde::Serialize) -> Raw {
 
 /// Reads a value of a known type.
 pub(crate) fn read<'a, T: Deserialize<'a>>(value: &'a RawValue) -> Result<T, String> {
+    before_pass(value.get()).map_err(|stopped| stopped.to_string())?;
     T::deserialize(value).map_err(|error| reason(&error))
 }
 
 /// The same for one that stands at `place`. A fault names its own place within that.
 pub(crate) fn read_at<T: DeserializeOwned>(value: &RawValue, place: &str) -> Result<T> {
     spend(value.get().len())?;
+    before_pass(value.get())?;
     if let Ok(read) = T::deserialize(value) {
         return Ok(read);
     }
     look()?;
+    before_pass(value.get())?;
     serde_path_to_error::deserialize(value).map_err(|error| {
         let path = described(error.path());
         let dot = if path.is_empty() || path.starts_with('[') { "" } else { "." };
@@ -239,11 +248,13 @@ pub(crate) fn read_at<T: DeserializeOwned>(value: &RawValue, place: &str) -> Res
 
 /// The items of an array, of which there may be `max`.
 pub(crate) fn items(value: &RawValue, max: usize) -> Result<Vec<&RawValue>, String> {
+    before_pass(value.get()).map_err(|stopped| stopped.to_string())?;
     value.deserialize_seq(Array(max)).map_err(|error| reason(&error))
 }
 
 /// The entries of an object, of which there may be `max`.
 pub(crate) fn entries(value: &RawValue, max: usize) -> Result<Entries<'_>, String> {
+    before_pass(value.get()).map_err(|stopped| stopped.to_string())?;
     value.deserialize_map(Object(max)).map_err(|error| reason(&error))
 }
 

@@ -7,7 +7,7 @@ mod lenient;
 mod tools;
 mod unread;
 
-use crate::json::{Raw, parse_error, shown};
+use crate::json::{Raw, before_pass, parse_error, shown};
 use crate::passage::{Errand, Passage};
 use crate::reply::{self, Body, Response};
 use http::header::CONTENT_LENGTH;
@@ -123,6 +123,7 @@ impl Mcp {
         let (mcp, headers) = (Arc::clone(self), request.headers().clone());
         let inside = Inside::new(Arc::clone(&self.passage), &headers, Arc::clone(&remote));
         let errand = Errand::signed_in(move |_, text| {
+            before_pass(&text)?;
             let message = match text.trim_ascii_start().starts_with(b"[") {
                 true => Err(Fault::refusal(MALFORMED, NO_BATCHES)),
                 false => serde_json::from_slice(&text).map_err(|error| {

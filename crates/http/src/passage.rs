@@ -3,7 +3,7 @@
 use crate::content::{Coding, has_lines, rows_of_lines};
 use crate::failure::{Failure, failed};
 use crate::handlers::Handlers;
-use crate::json::{Parts, check_texts};
+use crate::json::{Parts, before_pass, check_texts};
 use crate::messages::UNWATCHED_VALUES_MAX;
 use crate::reply::{self, Body, Reply, Response, Work};
 use bytes::{Bytes, BytesMut};
@@ -209,6 +209,7 @@ pub async fn receive_json(
         if text.len() > TEXT_BYTES_MAX {
             check_texts(&text, None)?;
         }
+        before_pass(&text).map_err(Error::from)?;
         Ok((call, text))
     };
     receiving.await.map_err(|Refusal(status, code)| (status, code))

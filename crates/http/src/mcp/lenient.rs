@@ -57,7 +57,7 @@ pub(super) async fn complete(
             |value| ["json", "number", "boolean"].iter().any(|of| unquoted(value, of).is_some());
         !has_id(&row) || row.iter().any(|(key, value)| key != Schema::ID_NAME && is_quoted(value))
     };
-    if !all.iter().any(|row| entries(row, KEYS_MAX).is_ok_and(needs_types)) {
+    if !all.iter().map_while(|row| entries(row, KEYS_MAX).ok()).any(needs_types) {
         return Ok(done);
     }
     let got = inside.ask("get", target, br#"{"ids": [], "columns": ["**"]}"#.into()).await?;

@@ -183,6 +183,11 @@ pub(super) fn sparse(value: &RawValue, all: &mut v1::SparseVectors) -> Result<()
     }
     let (max, entries) = (limits::SPARSE_VALUES_MAX, entries(value, limits::SPARSE_VALUES_MAX)?);
     let Lists { indices, values } = if entries.iter().any(|(key, _)| key == "values") {
+        // Too long a list is refused before it is built.
+        let count = |list: &RawValue| memchr::memchr_iter(b',', list.get().as_bytes()).count() + 1;
+        if entries.iter().any(|(_, list)| count(list) > max) {
+            return Err(format!("it has more than {max} values, the limit"));
+        }
         read(value)?
     } else {
         let pair = |(index, value): &(std::borrow::Cow<'_, str>, &RawValue)| {
@@ -195,8 +200,7 @@ pub(super) fn sparse(value: &RawValue, all: &mut v1::SparseVectors) -> Result<()
     if indices.len() != values.len() {
         return Err(format!("it has {} indices and {} values", indices.len(), values.len()));
     }
-    let len = u32::try_from(values.len()).ok().filter(|_| values.len() <= max);
-    all.lengths.push(len.ok_or_else(|| format!("it has more than {max} values, the limit"))?);
+    all.lengths.push(u32::try_from(values.len()).expect("both forms have a limit"));
     all.indexes.extend(indices);
     all.values.extend(values);
     Ok(())
