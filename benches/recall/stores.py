@@ -17,10 +17,10 @@ from running import Json, Running, serve
 from sets import Array, shuffled
 
 # The sealed segments of each layout. `default` leaves them to the server.
-SEGMENTS = {"one": 1, "four": 4, "sorted": 4, "shards": 2}
+SEGMENTS = {"one": 1, "four": 4, "sorted": 4, "shards": 2, "far": 4}
 LAYOUTS = [*SEGMENTS, "default"]
 # The layouts with growing rows, and the share of these.
-GROWING = {"four": 0.05, "sorted": 0.05}
+GROWING = {"four": 0.05, "sorted": 0.05, "far": 0.05}
 NEVER_SEALED = {"max_rows": 2**24, "max_bytes": 2**32, "max_interval_s": 365 * 86_400}
 # Merges begin twenty seconds after the last write.
 MERGE_SECONDS = 22
@@ -103,6 +103,10 @@ class Store:
     def serve(self, folder: Path) -> AbstractContextManager[Running]:
         """A fixed layout is planned as on a typical machine, so that its counts can be repeated."""
         fixed = {"flush.compaction": "false", "search.profile_machine": "false"}
+        if self.layout == "far":
+            # The store is copied with the directory.
+            (folder / "bucket").mkdir(parents=True, exist_ok=True)
+            fixed |= {"tiering.store": str(folder / "bucket"), "tiering.l2_bytes": str(2**26)}
         settings = (fixed if self.layout in SEGMENTS else {}) | self.settings
         log = self.asker.workload.folder / f"server-{os.getpid()}.log"
         return serve(self.program, folder, settings, log)
@@ -118,6 +122,7 @@ class Store:
             "vectors": [vector | {"index": index}],
             "columns": [{"name": name, "type": "int64"} for name in ("category", "draw")],
             "shards": SEGMENTS["shards"] if self.layout == "shards" else 1,
+            "tier": "far" if self.layout == "far" else "near",
             "segments": NEVER_SEALED if self.layout in SEGMENTS else {},
         }
 

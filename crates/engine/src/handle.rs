@@ -114,6 +114,7 @@ impl CollectionHandle {
         }
         let mut request = Request::new(Arc::clone(self.resources()), live, search, cancel)?;
         request.journal.clone_from(&self.terms.journal);
+        request.set_cohort(self.terms.cohort);
         Ok(request)
     }
 

@@ -137,7 +137,9 @@ pub use vicinal_segment::Recipe;
 pub use vicinal_segment::columns::IdRef;
 pub use vicinal_segment::columns::{multi, sparse};
 pub use vicinal_segment::key_ref;
-pub use vicinal_segment::{AnswerMemory, MemoryOptions, NameRef, Pressure, RowName, SearchMemory};
+pub use vicinal_segment::{
+    AnswerMemory, Cohort, MemoryOptions, NameRef, Pressure, RowName, SearchMemory,
+};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{

@@ -44,7 +44,7 @@ use pages::Paging;
 use std::ops::{Deref, Range};
 use std::sync::Arc;
 use vicinal_index::KeyRange;
-use vicinal_segment::{AnswerRoom, Question, SegmentPlan, View};
+use vicinal_segment::{AnswerRoom, Cohort, Question, SegmentPlan, View};
 use vicinal_types::{Phase, TenantKey};
 
 /// The shape of the answer.
@@ -91,6 +91,11 @@ struct Plan {
 }
 
 impl Request {
+    /// Names the cohort of its caller.
+    pub(crate) fn set_cohort(&mut self, cohort: Cohort) {
+        self.question.cohort = cohort;
+    }
+
     /// Ends a phase of the request.
     fn lap(&self, phase: Phase) {
         if let Some(journal) = &self.journal {

@@ -16,9 +16,9 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
-use vicinal_access::{Object, Principal, Right, Scope};
+use vicinal_access::{Caller, Object, Principal, Right, Scope};
 use vicinal_api::v1;
-use vicinal_engine::{AnswerMemory, CollectionHandle, Engine, KeyQuota, Terms};
+use vicinal_engine::{AnswerMemory, Cohort, CollectionHandle, Engine, KeyQuota, Terms};
 use vicinal_filter::RowFilter;
 use vicinal_observe::Tag;
 use vicinal_types::{Cancel, Clock, Error, NodeId, Phase, Result, ShardId, check_object_name};
@@ -145,9 +145,19 @@ impl Call {
         Ok(found?.on_terms(Terms {
             rule: rule.map(Arc::new),
             key: self.context.key.clone(),
+            cohort: self.cohort(),
             journal: Some(Arc::clone(&record.journal)),
             ..Terms::default()
         }))
+    }
+
+    fn cohort(&self) -> Cohort {
+        match self.principal().caller() {
+            Caller::Anybody => Cohort::default(),
+            Caller::User(user) | Caller::Certificate(user) => Cohort::named(&user.name),
+            Caller::Key(key) => Cohort::named(&key.name),
+            Caller::Token(token) => Cohort::named(&token.subject),
+        }
     }
 
     /// Checks the RPC's right on a name or alias, and returns the collection's own name.

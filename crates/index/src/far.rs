@@ -13,6 +13,7 @@ use crate::codes::blocks::{Blocks, LANES, block_count};
 use crate::codes::floats;
 use crate::codes::rabitq::Rabitq;
 use crate::codes::tables::Tables;
+use crate::gauge::Gauge;
 use crate::kmeans::coarse::{self, Coarse, CoarseScratch};
 use crate::kmeans::probing_metric;
 use crate::neighbors::Ranked;
@@ -55,6 +56,7 @@ pub struct FarLists {
     depth: u32,
     /// Made by the first search.
     margins: OnceLock<Margins>,
+    gauge: OnceLock<Gauge>,
 }
 
 /// The rows that a search may find.
@@ -135,6 +137,7 @@ impl FarLists {
             starts,
             depth,
             margins: OnceLock::new(),
+            gauge: OnceLock::new(),
         })
     }
 
@@ -151,6 +154,11 @@ impl FarLists {
     /// The rows that are compared for each one wanted, at usual efforts.
     pub fn depth(&self) -> u32 {
         self.depth
+    }
+
+    /// Tells where a query lies among its rows.
+    pub fn gauge(&self) -> &Gauge {
+        self.gauge.get_or_init(|| Gauge::of_centroids(self.kind, self.coarse.centroids()))
     }
 
     /// The places of a list.

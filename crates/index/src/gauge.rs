@@ -46,6 +46,17 @@ impl Gauge {
         Self(Summary::Cloud { kind, mean, spread })
     }
 
+    /// The gauge of rows of this type, of which only the centroids of their lists are at hand.
+    pub(crate) fn of_centroids(kind: VectorType, centroids: &Vectors) -> Self {
+        let Summary::Cloud { mean, spread, .. } = Self::new(centroids).0 else {
+            unreachable!("centroids are floats")
+        };
+        // Centroids have about half of the rows' spread. An error only shifts all classes alike.
+        let is_unit = kind.metric() == Metric::Cosine;
+        let spread = if is_unit { 1.0 - kernels().dot_f32(&mean, &mean) } else { 2.0 * spread };
+        Self(Summary::Cloud { kind, mean, spread })
+    }
+
     /// The bearing of a stored vector. Its figures may not be finite, as among equal rows.
     pub fn bearing(&self, query: &[u8], scratch: &mut Scratch) -> Bearing {
         match &self.0 {

@@ -1,20 +1,30 @@
 //! Keeps the ledger of one index: searches read its verdicts and leave their queries, and audits are
 //! booked in it. `docs/internals/planning.md` explains the whole.
 
+mod cohort;
+mod far;
 mod reruns;
 mod steadiness;
+#[cfg(test)]
+mod tests;
 mod waiting;
 
-pub(crate) use reruns::{Find, keys, reruns, run_once, standing_of};
-pub(crate) use waiting::{Asked, Batch, Served, Setting};
+pub use cohort::Cohort;
+pub use far::FarAuditor;
+pub(crate) use reruns::{Find, finds_all, keys, reruns, run_once, spot, standing_by, standing_of};
+pub(crate) use waiting::{Asked, Batch, Member, Served, Setting};
 
 use arc_swap::{ArcSwap, Guard};
+use cohort::COHORTS;
 use parking_lot::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::collections::HashSet;
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock};
 use steadiness::{KEPT_AUDITS, Steadiness};
 use vicinal_index::{Gauge, Vectors};
-use vicinal_planner::{Audit, Ladder, Ledger, Need, Route, Verdicts};
+use vicinal_planner::{
+    Audit, Climb, Climber, Group, Ladder, Ledger, Need, Route, Sorter, Verdicts,
+};
 use waiting::Waiting;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -25,6 +35,12 @@ const BLIND_PER_BATCH: u64 = 8;
 /// That ends when a group of searches has had so many rows.
 const ROWS_ENOUGH: f32 = 768.0;
 
+/// The rungs that are added at most for a cohort whose answers have missed too much.
+const CAUTION_MAX: u8 = 6;
+
+/// The spots that are remembered.
+const SPOTS_MAX: usize = 3_500;
+
 /// The ledger of one index, and the searches that wait for their audit.
 #[derive(Debug, Default)]
 pub struct Auditor {
@@ -33,14 +49,19 @@ pub struct Auditor {
     /// Rank: leaves.
     books: Mutex<Books>,
     waiting: Mutex<Waiting>,
-    /// Whether only needed searches are taken. Others then do not touch the lock.
-    is_choosy: AtomicBool,
+    /// Whether only the needed searches of a cohort are taken. Others then do not touch the lock.
+    is_choosy: [AtomicBool; COHORTS],
+    /// The rungs that the searches of a cohort add. Only the holder of `books` changes them.
+    caution: [AtomicU8; COHORTS],
 }
 
 #[derive(Debug, Default)]
 struct Books {
     ledger: Ledger,
-    steadiness: Steadiness,
+    /// For each cohort that was audited.
+    watches: [Option<Steadiness>; COHORTS],
+    /// Those of the queries that were booked, each mixed with its group.
+    spots: HashSet<u64>,
 }
 
 impl Auditor {
@@ -75,15 +96,53 @@ impl Auditor {
         self.amend(|_| ());
     }
 
-    /// Books an audit. `served` is where the user's search had ended with a bound.
-    pub(crate) fn book(&self, audit: &Audit, served: Option<Served>) {
+    /// A query of a cohort before its first rung.
+    #[inline]
+    pub(crate) fn climber<'a>(
+        &self,
+        climb: Climb,
+        verdicts: &'a Verdicts,
+        sorter: Sorter,
+        cohort: Cohort,
+    ) -> Climber<'a> {
+        let mut climber = Climber::new(climb, verdicts, sorter);
+        climber.caution = self.caution[cohort.at()].load(Ordering::Relaxed).into();
+        climber
+    }
+
+    /// Books the audit of a stored row.
+    pub(crate) fn book_row(&self, audit: &Audit) {
+        self.books.lock().ledger.book(audit);
+    }
+
+    /// Books the audit of a user's search. Almost equal queries count once, since they do not show
+    /// how others of their class fare.
+    pub(crate) fn book(&self, audit: &Audit, asked: &Asked) {
         let mut books = self.books.lock();
-        if served
-            .is_some_and(|served| books.steadiness.add(audit.missed_at(served.rung), served.bound))
-        {
-            books.ledger.count_queries_as(KEPT_AUDITS);
+        if books.spots.len() >= SPOTS_MAX {
+            books.spots.clear();
         }
-        books.ledger.book(audit);
+        if books.spots.insert(audit.spot ^ number(audit.group())) {
+            self.watch(&mut books, audit, asked);
+            books.ledger.book(audit);
+        }
+    }
+
+    /// Notices if the answers of a cohort miss more than their bounds allow. The ledger then forgets much.
+    /// Other cohorts may soon fill it with easier queries again, so this one also climbs a rung higher.
+    fn watch(&self, books: &mut Books, audit: &Audit, asked: &Asked) {
+        let caution = &self.caution[asked.cohort.at()];
+        let added = caution.load(Ordering::Relaxed);
+        let watch = books.watches[asked.cohort.at()].get_or_insert_default();
+        let Some(Served { rung, bound }) = asked.served else { return };
+        if watch.add(audit.missed_at(rung), bound) {
+            books.ledger.count_queries_as(KEPT_AUDITS);
+            if books.watches.iter().flatten().count() > 1 {
+                caution.store(CAUTION_MAX.min(added + 1), Ordering::Relaxed);
+            }
+        } else if added > 0 && watch.add_lower(audit.missed_at(rung.saturating_sub(1)), bound) {
+            caution.store(added - 1, Ordering::Relaxed);
+        }
     }
 
     /// Keeps a search for an audit, if that is needed or there is room in the sample.
@@ -92,21 +151,28 @@ impl Auditor {
         &self,
         query: &[u8],
         ladder: &Ladder,
+        cohort: Cohort,
         need: Need,
         asked: impl Fn() -> Asked,
     ) {
-        if need > Need::Urgent && self.is_choosy.load(Ordering::Relaxed) {
+        if need > Need::Urgent && self.is_choosy[cohort.at()].load(Ordering::Relaxed) {
             return;
         }
         let group = ladder.group;
-        let seed = ladder.passing << 16 | u64::from(group.k_band) << 8 | group.route as u64;
+        let seed = ladder.passing << 24 | number(group);
         let hash = xxh3_64_with_seed(query, seed);
         // The thread of the audits has a low priority, and a search must not wait for it.
         let Some(mut waiting) = self.waiting.try_lock() else { return };
-        waiting.offer(hash, need, &asked);
-        self.is_choosy.store(!waiting.takes_any(), Ordering::Relaxed);
-        // Rows say nothing about the few queries that fall back on a scan of all codes.
-        if need == Need::Blind && (group.route != Route::Codes || group.halvings > 0) {
+        waiting.offer(hash, cohort, need, &asked);
+        self.is_choosy[cohort.at()].store(!waiting.takes_any(cohort), Ordering::Relaxed);
+        let do_rows_help = match group.route {
+            Route::Walk | Route::Lists | Route::Own => true,
+            // Rows say nothing about the few queries that fall back on a scan of all codes.
+            Route::Codes => group.halvings > 0,
+            // A pass over the store is better spent on users' queries.
+            Route::Far => false,
+        };
+        if need == Need::Blind && do_rows_help {
             waiting.blind += 1;
             if waiting.blind.is_multiple_of(BLIND_PER_BATCH) {
                 let enough = ROWS_ENOUGH.min(ladder.passing as f32 / 8.0);
@@ -127,7 +193,7 @@ impl Auditor {
     pub(crate) fn take(&self) -> Option<Batch> {
         let mut waiting = self.waiting.lock();
         let batch = waiting.take();
-        self.is_choosy.store(!waiting.takes_any(), Ordering::Relaxed);
+        self.is_choosy.iter().for_each(|is_choosy| is_choosy.store(false, Ordering::Relaxed));
         batch
     }
 
@@ -135,4 +201,9 @@ impl Auditor {
     pub fn bytes(&self) -> usize {
         2 * self.verdicts().bytes() + self.waiting.lock().bytes()
     }
+}
+
+/// A group as a number of three bytes.
+fn number(group: Group) -> u64 {
+    u64::from(group.halvings) << 16 | u64::from(group.k_band) << 8 | group.route as u64
 }

@@ -1,6 +1,8 @@
 //! Runs the audits of a segment's indexes: finds the true neighbours, and searches at each rung.
 
-use crate::auditor::{Asked, Auditor, Batch, Find, Setting, keys, reruns};
+mod far;
+
+use crate::auditor::{Asked, Auditor, Batch, Find, Setting, keys, reruns, spot};
 use crate::memory::{GrowingGraph, MemoryView};
 use crate::sealed::{BuiltIndex, PartialIndex};
 use crate::view::SegmentView;
@@ -94,9 +96,9 @@ impl Audited<'_> {
                 auditing.book(&batch, None, scratch)?;
             }
             (Self::Growing(graph, memory), Batch::Queries(all)) => {
-                for Asked { query, setting, rivalry, served, .. } in all {
+                for asked @ Asked { query, setting, rivalry, .. } in all {
                     let audit = graph.audit(memory, query, setting, *rivalry, scratch, cancel)?;
-                    auditor.book(&audit, *served);
+                    auditor.book(&audit, asked);
                 }
             }
             // It cannot hide a row, and audits some just before it takes them in.
@@ -152,7 +154,8 @@ impl Auditing<'_> {
             let reruns = reruns(ladder, truth, find, |work| visits_of(index, work), scratch)?;
             let bearing = auditor.gauge(vectors).bearing(rows.vector(at), scratch);
             let sorter = ladder.sorter(bearing, Rivalry::NONE);
-            audits.push(Audit { sorter, is_row: true, truth: keys(truth), reruns });
+            let spot = spot(truth.iter().map(|near| near.row));
+            audits.push(Audit { sorter, is_row: true, spot, truth: keys(truth), reruns });
         }
         Ok(audits)
     }
@@ -170,7 +173,7 @@ impl Auditing<'_> {
             Batch::Rows { setting, seed } => {
                 self.rows(setting, *seed, scratch)?
                     .iter()
-                    .for_each(|audit| auditor.book(audit, None));
+                    .for_each(|audit| auditor.book_row(audit));
                 return Ok(());
             }
         };
@@ -186,8 +189,9 @@ impl Auditing<'_> {
             let reruns = reruns(ladder, &truth, find, |work| visits_of(index, work), scratch)?;
             let sorter =
                 ladder.sorter(auditor.gauge(vectors).bearing(query, scratch), asked.rivalry);
+            let spot = spot(truth.iter().map(|near| near.row));
             auditor
-                .book(&Audit { sorter, is_row: false, truth: keys(&truth), reruns }, asked.served);
+                .book(&Audit { sorter, is_row: false, spot, truth: keys(&truth), reruns }, asked);
             let is_plain = ladder.group.halvings == 0 && ladder.group.route != Route::Codes;
             if let Some(built) = built.filter(|_| asked.is_fair && is_plain)
                 && let Some(curve) = built.measured()

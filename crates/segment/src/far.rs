@@ -2,8 +2,10 @@
 
 mod bring;
 mod download;
+mod picking;
 mod upload;
 
 pub use bring::{Brought, bring};
 pub use download::{analyse_far, download};
+pub(crate) use picking::{Listed, Pick, Picking};
 pub use upload::{Packed, pack_bytes, upload};

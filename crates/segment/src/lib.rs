@@ -41,7 +41,7 @@ mod words;
 
 pub use arrangement::Arrangement;
 pub use attachments::Attachments;
-pub use auditor::Auditor;
+pub use auditor::{Auditor, Cohort, FarAuditor};
 pub use audits::{AUDITED_TOGETHER, AuditCount, Audited, Auditing};
 pub use budget::{
     AnswerMemory, Answers, GroupTexts, MemoryBudget, MemoryOptions, MemorySource, Pressure,

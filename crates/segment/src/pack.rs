@@ -186,6 +186,11 @@ impl FarVectors {
         Allowed { mask: mask.map(|mask| (mask, count)), rows: &self.order.rows }
     }
 
+    /// The size of all its vectors.
+    pub(crate) fn bytes(&self) -> u64 {
+        u64::from(self.order.len()) * self.kind.row_bytes() as u64
+    }
+
     /// The pack's number for the list that has a place.
     pub(crate) fn list_of(&self, place: u32) -> usize {
         self.first_list + self.lists.as_ref().map_or(0, |lists| lists.list_of(place))

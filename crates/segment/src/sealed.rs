@@ -15,6 +15,7 @@ pub use part::{Downloaded, SegmentPart};
 pub use scalar_indexes::ScalarIndexes;
 pub use stored_index::StoredIndex;
 
+use crate::auditor::FarAuditor;
 use crate::columns::{self, IdRef, id_is};
 use crate::memory::Retained;
 use crate::names::Sought;
@@ -55,6 +56,8 @@ pub struct SegmentFile {
     pub rows: Rows,
     /// Their postings.
     pub postings: Shelf,
+    /// One for each far column that has lists.
+    pub far_auditors: Vec<FarAuditor>,
     /// A window makes its own when it is first asked.
     ids: OnceLock<IdIndex>,
     /// The smallest and largest integer id: most lookups of new ids end here.
@@ -145,6 +148,7 @@ impl SegmentFile {
         Ok(Self {
             shard,
             id,
+            far_auditors: FarAuditor::all(rows.far.as_deref()),
             rows,
             ids: ids.into(),
             postings: Shelf::default(),
@@ -157,6 +161,11 @@ impl SegmentFile {
             tenancy,
             window: None,
         })
+    }
+
+    /// The keeper of a column's ledger, if the column is far and has lists.
+    pub fn far_auditor(&self, column: ColumnId) -> Option<&FarAuditor> {
+        self.far_auditors.iter().find(|far| far.column == column)
     }
 
     /// The NUMA node that holds and searches this segment. The first call picks the node that holds

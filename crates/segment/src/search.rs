@@ -17,6 +17,7 @@ mod zeros;
 pub use far::FarSearch;
 pub use shortfall::Shortfall;
 
+use crate::auditor::Cohort;
 use crate::filters::{CompiledFilter, Passing};
 use crate::scratches::{Buffers, Candidate, Portion};
 use crate::sealed::SealedView;
@@ -47,6 +48,8 @@ pub struct Question {
     pub passed_over: Option<usize>,
     /// Whether the rows found before the deadline are better than an error.
     pub takes_partial: bool,
+    /// That of the caller, for audits.
+    pub cohort: Cohort,
     /// Stops the search.
     pub cancel: Cancel,
     /// Records where the search fell short of its plan.

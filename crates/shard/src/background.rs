@@ -8,7 +8,7 @@ use crate::rush::Rush;
 use crate::transfers::{self, Transfers};
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use vicinal_exec::{GROW_NICE, Pools, Workers};
@@ -164,6 +164,8 @@ pub struct Background {
     checks: Checks,
     /// Whether writes are being refused.
     pub rush: Rush,
+    /// Whether some shard audits its far segments.
+    pub(crate) is_auditing_far: Arc<AtomicBool>,
     pools: Arc<Pools>,
     hot_memory: Arc<HotMemory>,
     partial_memory: Arc<HotMemory>,
@@ -213,6 +215,7 @@ impl Background {
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             meter: BuildMeter::new(options.threads),
             rush: Rush::default(),
+            is_auditing_far: Arc::default(),
             checks: Checks::new(options.threads),
             pools,
             hot_memory: HotMemory::new(options.hot_index_bytes, Arc::clone(&budget)),

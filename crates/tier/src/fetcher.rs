@@ -103,8 +103,8 @@ impl Fetcher {
         self
     }
 
-    /// A fetcher for warm-up, whose reads are no hits or misses of users.
-    pub(crate) fn uncounted(tiers: &Arc<Tiers>, cancel: Cancel) -> Self {
+    /// A fetcher for warm-up and audits, whose reads are no hits or misses of users.
+    pub fn uncounted(tiers: &Arc<Tiers>, cancel: Cancel) -> Self {
         let (tiers, state) = (Arc::clone(tiers), Mutex::default());
         Self { tiers, reach: Reach::Store, cancel, is_counted: false, spares_time: false, state }
     }

@@ -5,6 +5,7 @@ use crate::journal::Journal;
 use crate::resources::Resources;
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
+use vicinal_segment::Cohort;
 use vicinal_types::{Cancel, Quota, Result, Version};
 
 /// Applies to all reads and writes of rows through one [handle](crate::CollectionHandle).
@@ -14,6 +15,8 @@ pub struct Terms {
     pub rule: Option<Arc<RowFilter>>,
     /// Is charged beside the quotas of the collection and its database.
     pub key: Option<KeyQuota>,
+    /// The caller's searches are audited in it.
+    pub cohort: Cohort,
     /// Gets the times of the phases, the plan and the commands.
     pub journal: Option<Arc<Journal>>,
     /// Ends the trial of a write's filter. The log takes no deadline.

@@ -277,6 +277,13 @@ impl Plan {
         analysis.columns_nanos = nanos;
         analysis.hits = hits.scores.len() as u64;
         analysis.distances = of_far + parts.iter().map(|part| part.work.distances).sum::<u64>();
+        for (at, ExplainedSegment { ways, chosen, .. }) in
+            explanation.segments.iter_mut().enumerate()
+        {
+            if self.is_far(at) && self.parts[at].climb.is_some() {
+                ways[*chosen].reason = self.shortfall.far_ending().unwrap_or(ways[*chosen].reason);
+            }
+        }
         // Far segments are searched together, so none has figures of its own.
         for of_segment in
             parts.chunk_by(|a, b| a.segment == b.segment).filter(|of| !self.is_far(of[0].segment))

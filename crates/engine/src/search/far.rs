@@ -30,6 +30,7 @@ impl Plan {
     /// Starts over with a fetcher, and without the segments that it has lost.
     pub(super) fn begin_attempt(&mut self, fetcher: &Arc<Fetcher>) {
         self.request.room = self.room.another();
+        self.shortfall.forget_climbs();
         self.request.fetcher = Some(Arc::clone(fetcher));
         for (part, segment) in self.parts.iter_mut().zip(&self.request.view.segments) {
             if segment.far().is_some_and(|far| fetcher.loss(&far.pack).is_some()) {

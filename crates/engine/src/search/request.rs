@@ -10,9 +10,9 @@ use crate::resources::sights::{Sight, only_key};
 use std::sync::Arc;
 use vicinal_index::KeyRange;
 use vicinal_planner::RowCost;
-use vicinal_segment::{CompiledFilter, Question, Shortfall, View, Wanted, vectors};
+use vicinal_segment::{Cohort, CompiledFilter, Question, Shortfall, View, Wanted, vectors};
 use vicinal_types::{
-    Cancel, Error, Metric, Nearer, Result, TenantKey, VectorInput, VectorType, limits,
+    Cancel, Error, Metric, Nearer, Result, Schema, TenantKey, VectorInput, VectorType, limits,
 };
 
 impl Request {
@@ -43,8 +43,7 @@ impl Request {
         let (column, vector) = schema.vector_column(&search.vector_column)?;
         Wanted::new(schema, &search.columns)?;
         search.effort.check()?;
-        let grouping =
-            Grouping::new(schema, &search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))?;
+        let grouping = grouping(&resources, schema, &search)?;
         let count = checked_query_count(&column.name, vector, &search)?;
         let queries = vectors::encode(&column.name, vector, count, &search.queries)?.bytes;
         let is_stage = given.is_some();
@@ -63,6 +62,7 @@ impl Request {
             filter,
             passed_over: None,
             takes_partial: false,
+            cohort: Cohort::default(),
             cancel,
             shortfall: Shortfall::default(),
         };
@@ -92,6 +92,11 @@ impl Request {
             queries,
         })
     }
+}
+
+/// The groups that a search asks for, if any.
+fn grouping(resources: &Resources, schema: &Schema, search: &Search) -> Result<Option<Grouping>> {
+    Grouping::new(schema, search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))
 }
 
 /// Makes a question ask for the rows behind the earlier pages.

@@ -20,8 +20,8 @@ use parking_lot::Mutex;
 use vicinal_planner::Recall;
 use vicinal_segment::columns::ids_to_array;
 use vicinal_segment::{
-    AnswerRoom, CompiledFilter, Passing, RowKeys, RowNames, SearchMemory, Size, View, name_of,
-    source,
+    AnswerRoom, Cohort, CompiledFilter, Passing, RowKeys, RowNames, SearchMemory, Size, View,
+    name_of, source,
 };
 use vicinal_tier::Fetcher;
 use vicinal_types::{Bitmap, Cancel, Error, ErrorKind, Ids, Phase, Result, RowBatch, TenantKey};
@@ -65,6 +65,7 @@ pub(super) struct PartSearch {
     /// The rows of each segment that pass no filter, or that of the request. All trees share them.
     shared: Vec<[OnceLock<Passing>; 2]>,
     journal: Option<Arc<Journal>>,
+    cohort: Cohort,
 }
 
 /// One run of a search. It is repeated if far values are missing.
@@ -126,6 +127,7 @@ impl PartSearch {
             allowed,
             shared,
             journal,
+            cohort: handle.terms.cohort,
         })
     }
 

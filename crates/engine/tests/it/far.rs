@@ -1,5 +1,6 @@
 //! Far segments over a simulated store, each beside a near twin with the same rows.
 
+mod audits;
 mod failures;
 mod metrics;
 mod moves;

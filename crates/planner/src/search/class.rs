@@ -29,6 +29,8 @@ pub enum Route {
     Lists,
     /// The search of any other index, with the rung's effort.
     Own,
+    /// A search of the lists of all far segments together.
+    Far,
 }
 
 /// The part of a class that is known before the search.
@@ -141,7 +143,7 @@ impl Class {
     /// The reverse of [`numbers`](Self::numbers).
     pub fn from_numbers(numbers: [i8; 7]) -> Option<Self> {
         let [route, k_band, halvings, lead, favour, distance, contrast] = numbers;
-        let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own];
+        let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own, Route::Far];
         let route = routes.into_iter().find(|known| *known as i8 == route)?;
         let leads = [Lead::Alone, Lead::Hit, Lead::Ahead, Lead::Behind];
         let lead = leads.into_iter().find(|known| *known as i8 == lead)?;

@@ -3,6 +3,8 @@
 //! It ends at the first rung that the ledger vouches for. If there is none for its class, it compares
 //! all rows where that is cheap, or where audits have shown that no rung will do. Otherwise it goes on
 //! until several times the effort has found nothing new, and reports no bound.
+//!
+//! Far segments are too slow for either. Their search takes one generous rung instead.
 
 use super::class::{Route, Sorter};
 use super::ladder::{Ladder, RUNGS};
@@ -41,6 +43,10 @@ pub(crate) const FIRST_OF_CODES: usize = 4;
 /// If lists do not suit a query, it walks unless the filter halves the rows more often than this.
 const WALKED_HALVINGS_MAX: u8 = 4;
 
+/// Without a bound, a far search has so many times the effort that rows need, and at least this one.
+const BLIND_FAR_TIMES: usize = 4;
+const BLIND_FAR_MIN: usize = 64;
+
 /// The plan of a search for a recall through one index.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Climb {
@@ -56,6 +62,8 @@ pub struct Climb {
     pub(crate) scan_nanos: u64,
     /// Whether the index can scan its codes.
     pub(crate) has_codes: bool,
+    /// For far segments, the rung at which a search ends that the ledger cannot judge.
+    pub(crate) blind: Option<usize>,
 }
 
 /// What a search does after a rung.
@@ -83,13 +91,40 @@ pub enum Need {
 }
 
 impl Climb {
+    /// The climb through a far segment whose rows need this effort, while nothing else is known.
+    pub fn far(ladder: Ladder, asked: f32, effort: usize) -> Self {
+        let effort = effort.saturating_mul(BLIND_FAR_TIMES).max(BLIND_FAR_MIN);
+        let first = ladder.rung_of(effort).min(ladder.top());
+        Self {
+            ladder,
+            asked,
+            first,
+            effort_max: usize::MAX,
+            scan_nanos: u64::MAX,
+            has_codes: false,
+            blind: Some(first),
+        }
+    }
+
+    /// The climb of a far segment together with others, by the ledger that they share.
+    #[must_use]
+    pub fn joined(mut self, others: impl Iterator<Item = Self>, verdicts: &Verdicts) -> Self {
+        for other in others {
+            self.ladder.join(&other.ladder);
+            self.first = self.first.max(other.first);
+        }
+        let blind = self.first.min(self.ladder.top());
+        let usual = verdicts.usual(self.ladder.group, self.asked);
+        Self { first: usual.map_or(blind, |(rung, _)| rung), blind: Some(blind), ..self }
+    }
+
     /// The climb that follows if this one gives up. `None` stands for a scan of the rows.
     pub fn instead(&self, verdicts: &Verdicts) -> Option<Self> {
         let group = self.ladder.group;
         let route = match group.route {
             Route::Lists if group.halvings <= WALKED_HALVINGS_MAX => Route::Walk,
             Route::Lists | Route::Walk if self.scans_codes() => Route::Codes,
-            Route::Lists | Route::Walk | Route::Codes | Route::Own => return None,
+            Route::Lists | Route::Walk | Route::Codes | Route::Own | Route::Far => return None,
         };
         let ladder = self.ladder.by(route);
         let usual =
@@ -123,6 +158,8 @@ pub struct Climber<'a> {
     pub rung: usize,
     /// The need for an audit, as of the last rung.
     pub need: Need,
+    /// So many rungs are added to what the ledger vouches for.
+    pub caution: usize,
     /// The key of the last wanted row, and the rung at which it was first seen.
     last: f32,
     steady_since: usize,
@@ -138,6 +175,7 @@ impl<'a> Climber<'a> {
             sorter,
             rung,
             need: Need::Watch,
+            caution: 0,
             last: f32::NAN,
             steady_since: rung,
         }
@@ -166,7 +204,9 @@ impl<'a> Climber<'a> {
             ..KNOWN => Need::Useful,
             _ => Need::Watch,
         };
+        let caution = self.caution;
         let vouch = |rung: usize| {
+            let rung = rung.checked_sub(caution)?;
             let of = |verdict: Option<&Verdict>| verdict?.marks[rung].vouch(asked);
             of(led).or_else(|| of(alone.filter(|_| !is_known)))
         };
@@ -176,6 +216,7 @@ impl<'a> Climber<'a> {
         let goal = (self.rung + 1..RUNGS).find(|rung| vouch(*rung).is_some());
         match goal {
             Some(goal) if self.pays(goal, standing) => self.rise(goal),
+            _ if self.climb.blind.is_some() => self.go_far(is_known),
             Some(_) => self.give_up(standing),
             None if is_known => self.give_up(standing),
             None => self.go_blind(standing),
@@ -206,6 +247,19 @@ impl<'a> Climber<'a> {
             return self.rise(self.rung + 1);
         }
         Step::GiveUp
+    }
+
+    /// The step of a far search that no rung vouches for.
+    fn go_far(&mut self, is_known: bool) -> Step {
+        if !is_known {
+            self.need = Need::Blind;
+        }
+        let last = self.climb.blind.filter(|_| !is_known).unwrap_or(self.climb.ladder.top());
+        if self.rung < last {
+            self.rise(last)
+        } else {
+            Step::End(Recall::assumed(self.climb.asked))
+        }
     }
 
     /// The step of a search whose class has too few audits.

@@ -12,6 +12,9 @@ use vicinal_types::IndexParams;
 pub(crate) const NAMED: &str =
     "the request names the effort; only searches for a recall are checked, so it has no bound";
 
+/// Why the plan of a search for a recall has only usual figures.
+pub(crate) const CHECKED: &str = "ends where checked searches like this one have found enough; only a run shows where that is, and whether there were any";
+
 /// Why an index is not used for a recall.
 pub(crate) const OUT_OF_REACH: &str = "no measured effort promises the recall asked for";
 

@@ -4,8 +4,11 @@
 //! by their bytes, which also is right if the caches have them.
 
 use super::calibration::Calibration;
+use super::class::Route;
+use super::climb::Climb;
 use super::cost::Cost;
-use super::effort::{NAMED, OUT_OF_REACH};
+use super::effort::{CHECKED, NAMED, OUT_OF_REACH};
+use super::ladder::Ladder;
 use super::plan::{Candidate, Candidates, EXACT_ASKED, Prediction, SearchPlan, Way};
 use super::recall::Recall;
 use super::unit::EffortUnit;
@@ -28,8 +31,6 @@ const REQUEST_GAP_BYTES: u64 = 256 << 10;
 
 /// No effort is too high for the number of lists, since it also compares more rows.
 const UNIT: EffortUnit = EffortUnit::Lists(u32::MAX);
-
-const BY_ROWS: &str = "the effort that stored rows need, with a margin; searches of a far segment are not checked, so it has no bound";
 
 /// The facts about a far segment that a search is planned by.
 #[derive(Clone, Copy)]
@@ -101,7 +102,7 @@ impl FarSegment<'_> {
             predicted,
             reason: "exact; reads the rows that pass",
         });
-        if let Some(FarListFacts { curves, .. }) = self.lists {
+        if let Some(FarListFacts { curves, count, .. }) = self.lists {
             let plain = curves.iter().filter(|curve| curve.among == Among::All);
             let plain = plain.filter(|curve| curve.k as usize <= k).max_by_key(|curve| curve.k);
             let plain = plain.or(curves.first()).map(Calibration::of);
@@ -110,12 +111,19 @@ impl FarSegment<'_> {
                 Effort::Candidates(effort) => (Some(UNIT.bounded(effort, k)), NAMED),
                 Effort::MinRecall(target) => {
                     let effort = plain.and_then(|plain| self.effort_for(target, k, &plain, curves));
-                    (effort, effort.map_or(OUT_OF_REACH, |_| BY_ROWS))
+                    (effort, effort.map_or(OUT_OF_REACH, |_| CHECKED))
                 }
             };
             let predicted = effort.map(|effort| {
                 let found = plain.map(|curve| curve.recall_at(UNIT.unscaled(effort, k, curve.k)));
-                predict(SearchPlan::Index { effort }, Recall::assumed(found.unwrap_or(0.0)))
+                let recall = Recall::assumed(found.unwrap_or(0.0));
+                let unit = EffortUnit::Lists(u32::try_from(count).unwrap_or(u32::MAX));
+                let ladder = Ladder::new(Route::Far, unit, k, self.rows, self.passing);
+                let climb = match asked {
+                    Effort::MinRecall(target) => Some(Climb::far(ladder, target, effort)),
+                    Effort::Exact | Effort::Candidates(_) => None,
+                };
+                Prediction { climb, ..predict(SearchPlan::Index { effort }, recall) }
             });
             ways.push(Candidate { way: Way::FarCodes, predicted, reason });
         }

@@ -44,10 +44,15 @@ impl Ladder {
             (Route::Own, EffortUnit::Lists(lists)) => {
                 (wanted / 10.0 * (lists as f32 / 256.0).max(2.0)).sqrt()
             }
-            (Route::Own, EffortUnit::Candidates | EffortUnit::Nothing) => wanted,
+            (Route::Far, EffortUnit::Lists(lists)) => {
+                ((wanted / 10.0).sqrt() * lists as f32).sqrt() / 3.0
+            }
+            (Route::Own | Route::Far, EffortUnit::Candidates | EffortUnit::Nothing) => wanted,
         };
         let highest = match (route, unit) {
             (Route::Lists, _) => rows.isqrt() / 4,
+            // Beyond all lists, it still compares more rows.
+            (Route::Far, _) => u64::MAX,
             (Route::Own, EffortUnit::Lists(lists)) => u64::from(lists.saturating_sub(1) / 2),
             (Route::Walk | Route::Codes | Route::Own, _) => passing / ROWS_PER_CANDIDATE,
         };
@@ -58,6 +63,24 @@ impl Ladder {
     /// The ladder of the same search on another route of a graph of records.
     pub(crate) fn by(&self, route: Route) -> Self {
         Self::new(route, EffortUnit::Candidates, self.group.k(), self.rows, self.passing)
+    }
+
+    /// The effort of a rung in one of the far segments that share this ladder, which has so many lists.
+    pub fn far_effort(&self, rung: usize, lists: u32) -> usize {
+        let unit = EffortUnit::Lists(lists);
+        Self::new(Route::Far, unit, self.group.k(), self.rows, self.passing).effort(rung)
+    }
+
+    /// Adds the rows of another far segment.
+    pub(crate) fn join(&mut self, other: &Self) {
+        self.rows += other.rows;
+        self.passing += other.passing;
+        self.group = Group::new(Route::Far, self.group.k(), self.passing as f32 / self.rows as f32);
+    }
+
+    /// The highest rung that is of use, or else the first.
+    pub(crate) fn top(&self) -> usize {
+        (0..RUNGS).rfind(|rung| self.has(*rung)).unwrap_or(0)
     }
 
     /// The effort of a rung.

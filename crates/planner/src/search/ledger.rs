@@ -1,6 +1,6 @@
 //! What the audits of one index have missed, by class and rung.
 
-use super::class::{Class, Lead, Sorter};
+use super::class::{Class, Group, Lead, Sorter};
 use super::ladder::RUNGS;
 use std::collections::BTreeMap;
 use vicinal_types::Standing;
@@ -93,6 +93,8 @@ pub struct Audit {
     pub sorter: Sorter,
     /// Whether the query is a stored row.
     pub is_row: bool,
+    /// A hash of its few nearest rows, which almost equal queries share.
+    pub spot: u64,
     /// The keys of the true neighbours, ascending.
     pub truth: Vec<f32>,
     /// From rung 0 on. `None` where the route did not suit the query. The last stands for all higher rungs.
@@ -102,6 +104,11 @@ pub struct Audit {
 impl Audit {
     fn rerun(&self, rung: usize) -> Option<&Rerun> {
         self.reruns.get(rung).or(self.reruns.last())?.as_ref()
+    }
+
+    /// What was asked.
+    pub fn group(&self) -> Group {
+        self.sorter.group
     }
 
     /// The share of its answer that a search has lost if it ended at a rung.

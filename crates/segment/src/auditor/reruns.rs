@@ -4,6 +4,10 @@ use std::cell::Cell;
 use vicinal_index::{Attempt, Guide, Neighbor, Scratch, SearchError, Work};
 use vicinal_planner::{Ladder, Rerun, Route};
 use vicinal_types::Standing;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Queries lie on one spot if so many of their nearest rows are the same.
+const SPOT_ROWS: usize = 3;
 
 /// An audit ends at the rung that misses at most one in so many rows.
 const MISSED_ONE_IN: usize = 500;
@@ -17,9 +21,25 @@ pub(crate) fn keys(rows: &[Neighbor]) -> Vec<f32> {
     rows.iter().map(|row| row.key).collect()
 }
 
+/// The spot of a query, from the numbers of its true neighbours in order.
+pub(crate) fn spot(nearest: impl Iterator<Item = u32>) -> u64 {
+    nearest.take(SPOT_ROWS).map(|row| xxh3_64(&row.to_le_bytes())).fold(0, u64::wrapping_add)
+}
+
+/// Whether a search with these ascending keys has found so much of the truth that its audit ends.
+pub(crate) fn finds_all(keys: &[f32], truth: &[f32]) -> bool {
+    let found = truth.last().map_or(0, |last| keys.partition_point(|key| key <= last));
+    found + truth.len() / MISSED_ONE_IN >= truth.len()
+}
+
 /// The standing of a search that has ended with these rows, and is no walk.
 pub(crate) fn standing_of(rows: &[Neighbor], ladder: &Ladder) -> Standing {
-    let key = |at: usize| rows.get(at).map_or(f32::INFINITY, |row| row.key);
+    standing_by(ladder, |at| rows.get(at).map(|row| row.key))
+}
+
+/// The same from the key at each rank.
+pub(crate) fn standing_by(ladder: &Ladder, key: impl Fn(usize) -> Option<f32>) -> Standing {
+    let key = |at| key(at).unwrap_or(f32::INFINITY);
     Standing {
         first: key(0),
         last: key(ladder.group.wanted() - 1),
@@ -38,7 +58,7 @@ pub(crate) fn run_once(
     let guide = match ladder.group.route {
         Route::Codes => Guide::Codes,
         Route::Lists => Guide::Lists,
-        Route::Own => Guide::Own,
+        Route::Own | Route::Far => Guide::Own,
         Route::Walk => {
             let reached = Cell::new(0);
             let last = Cell::new(None);
@@ -64,14 +84,14 @@ pub(crate) fn reruns(
     scratch: &mut Scratch,
 ) -> Result<Vec<Option<Rerun>>, SearchError> {
     let mut reruns = Vec::new();
-    let Some(last) = truth.get(ladder.group.wanted() - 1) else { return Ok(reruns) };
+    let Some(truth) = truth.get(..ladder.group.wanted()).map(keys) else { return Ok(reruns) };
     for rung in (0..).take_while(|rung| ladder.has(*rung)) {
         let (Attempt { neighbors, work }, standing) = run_once(ladder, rung, find, scratch)?;
         let keys = keys(neighbors.as_deref().unwrap_or_default());
         neighbors.into_iter().for_each(|rows| scratch.give_back(rows));
-        let found = keys.partition_point(|key| *key <= last.key);
+        let is_last = finds_all(&keys, &truth);
         reruns.push(standing.map(|standing| Rerun { standing, keys, visits: visits_of(&work) }));
-        if found + truth.len() / MISSED_ONE_IN >= truth.len() {
+        if is_last {
             break;
         }
     }

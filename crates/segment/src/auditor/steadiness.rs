@@ -9,10 +9,11 @@ const LIMIT: f32 = 6.0;
 /// The weight that earlier queries keep in a cell after a change.
 pub(super) const KEPT_AUDITS: f32 = 32.0;
 
-/// The watch over one ledger.
+/// The watch over the searches of one cohort.
 #[derive(Debug, Default)]
 pub(super) struct Steadiness {
     excess: f32,
+    slack: f32,
 }
 
 impl Steadiness {
@@ -24,6 +25,16 @@ impl Steadiness {
             self.excess = 0.0;
         }
         has_changed
+    }
+
+    /// Takes what an answer would have missed one rung lower. Says whether that rung has long sufficed.
+    pub(super) fn add_lower(&mut self, missed: f32, bound: f32) -> bool {
+        self.slack = (self.slack + (1.0 - bound) - missed).max(0.0);
+        let has_sufficed = self.slack > LIMIT;
+        if has_sufficed {
+            self.slack = 0.0;
+        }
+        has_sufficed
     }
 }
 

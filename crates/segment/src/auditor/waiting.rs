@@ -1,23 +1,26 @@
 //! The searches of one index that wait for their audit.
 
+use super::cohort::{COHORTS, Cohort};
+use crate::pack::FarColumns;
 use std::collections::HashSet;
-use std::sync::Arc;
-use vicinal_planner::{Ladder, Need, Rivalry};
+use std::sync::{Arc, Weak};
+use vicinal_planner::{Climb, Climber, Ladder, Need, Rivalry, Step};
 use vicinal_types::Bitmap;
 
-/// The first so many searches are all taken. Afterwards so many wait whatever their need.
+/// The first so many searches of a cohort are all taken. Afterwards so many wait whatever their need.
 const FAIR_AT_FIRST: usize = 256;
 const FAIR_MAX: usize = 16;
 
-/// The searches that wait at most, and their bytes. One search may always wait.
+/// The searches that wait at most, and their bytes. One search of each cohort may always wait.
 const WAITING_MAX: usize = 1_024;
 const BYTES_MAX: usize = 4 << 20;
 
 /// The searches that are remembered, because one that comes again tells nothing new.
 const SEEN_MAX: usize = 7_000;
 
-/// The queries that share one pass over the rows.
+/// The queries that share one pass over the rows. So many of them are fair, however many others are needed.
 const TOGETHER: usize = 32;
+const FAIR_TOGETHER: usize = 8;
 
 /// What a search has asked of an index.
 #[derive(Clone, Debug)]
@@ -36,17 +39,57 @@ pub(crate) struct Served {
     pub(crate) bound: f32,
 }
 
+/// One of the far segments whose lists a search has read together.
+#[derive(Clone, Debug)]
+pub(crate) struct Member {
+    /// A waiting search must not keep the file of a segment that was merged away.
+    pub(crate) far: Weak<FarColumns>,
+    pub(crate) allowed: Option<Arc<Bitmap>>,
+    pub(crate) passing: u64,
+}
+
 /// A user's search.
 #[derive(Debug)]
 pub(crate) struct Asked {
     /// As vectors are stored.
     pub(crate) query: Vec<u8>,
     pub(crate) setting: Setting,
+    /// The segments of a far search, the largest first. Its setting then has only the ladder.
+    pub(crate) members: Vec<Member>,
+    pub(crate) cohort: Cohort,
     pub(crate) rivalry: Rivalry,
     pub(crate) served: Option<Served>,
     pub(crate) need: Need,
     /// Whether it was taken whatever its need, and so belongs to a fair sample of all searches.
     pub(crate) is_fair: bool,
+}
+
+impl Served {
+    /// None unless the last step of the climb has given a bound.
+    pub(crate) fn new(climb: &Climb, climber: &Climber<'_>, step: Step) -> Option<Self> {
+        matches!(step, Step::End(recall) if recall.at_least > 0.0)
+            .then_some(Self { rung: climber.rung, bound: climb.asked })
+    }
+}
+
+impl Asked {
+    /// A search that had no rivals and no bound.
+    pub(crate) fn new(query: &[u8], setting: Setting, cohort: Cohort) -> Self {
+        Self {
+            query: query.to_vec(),
+            setting,
+            members: Vec::new(),
+            cohort,
+            rivalry: Rivalry::NONE,
+            served: None,
+            need: Need::Watch,
+            is_fair: false,
+        }
+    }
+
+    fn masks(&self) -> impl Iterator<Item = &Arc<Bitmap>> {
+        self.setting.allowed.iter().chain(self.members.iter().flat_map(|member| &member.allowed))
+    }
 }
 
 /// Audits that share one pass over the rows.
@@ -62,11 +105,11 @@ pub(crate) enum Batch {
 #[derive(Debug, Default)]
 pub(super) struct Waiting {
     queries: Vec<Asked>,
-    /// Those of them that are fair, and the bytes of all.
-    fair: usize,
+    /// Those of them that are fair by cohort, and the bytes of all.
+    fair: [usize; COHORTS],
     bytes: usize,
-    /// The searches that were ever taken.
-    taken: usize,
+    /// The searches that were ever taken, by cohort.
+    taken: [usize; COHORTS],
     seen: HashSet<u64>,
     /// Stored rows that are to be audited.
     pub(super) rows: Option<Batch>,
@@ -76,9 +119,12 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// Whether the next search is taken whatever its need.
-    pub(super) fn takes_any(&self) -> bool {
-        self.has_room() && (self.taken < FAIR_AT_FIRST || self.fair < FAIR_MAX)
+    /// Whether the next search of a cohort is taken whatever its need.
+    pub(super) fn takes_any(&self, cohort: Cohort) -> bool {
+        let fair = self.fair[cohort.at()];
+        fair == 0
+            || fair < FAIR_MAX && self.bytes < BYTES_MAX
+            || self.taken[cohort.at()] < FAIR_AT_FIRST && self.has_room()
     }
 
     fn has_room(&self) -> bool {
@@ -86,8 +132,14 @@ impl Waiting {
     }
 
     /// Takes a search with this hash, if it is wanted.
-    pub(super) fn offer(&mut self, hash: u64, need: Need, asked: impl FnOnce() -> Asked) {
-        let is_fair = self.takes_any();
+    pub(super) fn offer(
+        &mut self,
+        hash: u64,
+        cohort: Cohort,
+        need: Need,
+        asked: impl FnOnce() -> Asked,
+    ) {
+        let is_fair = self.takes_any(cohort);
         if self.seen.len() >= SEEN_MAX {
             self.seen.clear();
         }
@@ -95,19 +147,27 @@ impl Waiting {
         let is_needed =
             need <= Need::Urgent && (self.has_room() || self.need() > Some(Need::Urgent));
         if (is_fair || is_needed) && self.seen.insert(hash) {
-            let need = if self.taken < FAIR_AT_FIRST { need.min(Need::Urgent) } else { need };
-            self.taken += 1;
-            self.push(Asked { is_fair, need, ..asked() });
+            let least = if self.taken.iter().sum::<usize>() < FAIR_AT_FIRST {
+                Need::Urgent
+            } else if self.taken[cohort.at()] < FAIR_AT_FIRST {
+                Need::Useful
+            } else {
+                Need::Watch
+            };
+            self.taken[cohort.at()] += 1;
+            self.push(Asked { is_fair, need: need.min(least), ..asked() });
         }
     }
 
     fn push(&mut self, asked: Asked) {
-        let before = self.queries.last().and_then(|last| last.setting.allowed.as_ref());
-        let mask = asked.setting.allowed.as_ref();
-        let mask = mask.filter(|mask| before.is_none_or(|before| !Arc::ptr_eq(mask, before)));
+        let mut before = self.queries.last().into_iter().flat_map(Asked::masks);
+        let new = asked
+            .masks()
+            .filter(move |mask| before.next().is_none_or(|old| !Arc::ptr_eq(mask, old)));
+        let mask_bytes: usize = new.map(|mask| mask.len() / 8).sum();
         self.bytes +=
-            size_of::<Asked>() + asked.query.len() + mask.map_or(0, |mask| mask.len() / 8);
-        self.fair += usize::from(asked.is_fair);
+            size_of::<Asked>() + size_of_val(&asked.members[..]) + asked.query.len() + mask_bytes;
+        self.fair[asked.cohort.at()] += usize::from(asked.is_fair);
         self.queries.push(asked);
     }
 
@@ -125,12 +185,21 @@ impl Waiting {
             return self.rows.take();
         }
         let mut all = std::mem::take(&mut self.queries);
-        all.sort_by_key(|asked| asked.need);
-        let kind =
-            |asked: &Asked| (asked.setting.ladder.group.wanted(), asked.need <= Need::Urgent);
-        let first = kind(all.first()?);
-        let batch = all.extract_if(.., |asked| kind(asked) == first).take(TOGETHER).collect();
-        self.fair = 0;
+        let wanted = |asked: &Asked| asked.setting.ladder.group.wanted();
+        let first = all.iter().min_by_key(|asked| asked.need)?;
+        let rows = wanted(first);
+        let is_urgent = first.need <= Need::Urgent;
+        let fair = all.extract_if(.., |asked| asked.is_fair && wanted(asked) == rows);
+        let mut batch = Vec::from_iter(fair.take(FAIR_TOGETHER));
+        for need in
+            if is_urgent { [Need::Blind, Need::Urgent] } else { [Need::Useful, Need::Watch] }
+        {
+            let room = TOGETHER - batch.len();
+            batch.extend(
+                all.extract_if(.., |asked| asked.need == need && wanted(asked) == rows).take(room),
+            );
+        }
+        self.fair.fill(0);
         self.bytes = 0;
         all.into_iter().for_each(|asked| self.push(asked));
         Some(Batch::Queries(batch))
@@ -146,25 +215,19 @@ mod tests {
     use super::*;
     use vicinal_planner::{EffortUnit, Route};
 
+    fn offer(waiting: &mut Waiting, hash: u64, cohort: Cohort, need: Need, bytes: usize) {
+        let ladder = Ladder::new(Route::Walk, EffortUnit::Candidates, 10, 1_000, 1_000);
+        let setting = Setting { ladder, allowed: None, rows: 1_000 };
+        waiting.offer(hash, cohort, need, || Asked::new(&vec![0; bytes], setting, cohort));
+    }
+
     fn taken(
         waiting: &mut Waiting,
         hashes: std::ops::Range<u64>,
         need: Need,
         bytes: usize,
     ) -> usize {
-        let ladder = Ladder::new(Route::Walk, EffortUnit::Candidates, 10, 1_000, 1_000);
-        for hash in hashes {
-            let setting = Setting { ladder, allowed: None, rows: 1_000 };
-            let query = vec![0; bytes];
-            waiting.offer(hash, need, || Asked {
-                query,
-                setting,
-                rivalry: Rivalry::NONE,
-                served: None,
-                need,
-                is_fair: false,
-            });
-        }
+        hashes.for_each(|hash| offer(waiting, hash, Cohort::default(), need, bytes));
         let count = |batch| if let Batch::Queries(all) = batch { all.len() } else { 0 };
         std::iter::from_fn(|| waiting.take()).map(count).sum()
     }
@@ -177,5 +240,16 @@ mod tests {
         assert_eq!(taken(waiting, 1_000..2_000, Need::Watch, 8), FAIR_MAX);
         assert_eq!(taken(waiting, 2_000..5_000, Need::Blind, 8), WAITING_MAX);
         assert_eq!(taken(waiting, 5_000..5_100, Need::Blind, BYTES_MAX / 4), 4);
+    }
+
+    #[test]
+    fn a_flood_of_needed_searches_leaves_another_caller_its_audits() {
+        let waiting = &mut Waiting::default();
+        let other = Cohort::named("other");
+        taken(waiting, 0..1_000, Need::Blind, 8);
+        (1_000..3_000).for_each(|hash| offer(waiting, hash, Cohort::default(), Need::Blind, 8));
+        offer(waiting, 3_000, other, Need::Watch, 8);
+        let has_other = |batch| matches!(batch, Batch::Queries(all) if all.iter().any(|one| one.cohort == other));
+        assert_eq!(std::iter::from_fn(|| waiting.take()).position(has_other), Some(1));
     }
 }

@@ -2,7 +2,7 @@
 //! segment was sealed until its file has an index of its own.
 
 use super::MemoryView;
-use crate::auditor::{Auditor, Find, Setting, keys, reruns};
+use crate::auditor::{Auditor, Find, Setting, keys, reruns, spot};
 use crate::rows::Stretch;
 use vicinal_index::{
     Attempt, Gauge, GrowingHnsw, GrowingRecords, GrowingRows, Guide, HnswParams, IndexError,
@@ -135,7 +135,7 @@ impl GrowingGraph {
         let setting = Setting { ladder, allowed: None, rows };
         let query = vector(view, self.column, rows);
         let audit = self.audit(view, query, &setting, Rivalry::NONE, scratch, cancel)?;
-        self.auditor.book(&Audit { is_row: true, ..audit }, None);
+        self.auditor.book_row(&Audit { is_row: true, ..audit });
         if rows.is_multiple_of(step * PUBLISHED_TOGETHER) {
             self.auditor.publish();
         }
@@ -176,7 +176,8 @@ impl GrowingGraph {
         let visits = |work: &Work| self.records().map_or(work.distances, |_| work.expanded);
         let reruns = reruns(ladder, &truth, find, visits, scratch)?;
         let sorter = ladder.sorter(self.gauge.bearing(query, scratch), rivalry);
-        Ok(Audit { sorter, is_row: false, truth: keys(&truth), reruns })
+        let spot = spot(truth.iter().map(|near| near.row));
+        Ok(Audit { sorter, is_row: false, spot, truth: keys(&truth), reruns })
     }
 
     /// Rows of the view that could be inserted but are not.

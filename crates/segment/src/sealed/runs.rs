@@ -125,6 +125,7 @@ impl SegmentFile {
             file_bytes: self.file_bytes / u64::from(self.rows.len()) * u64::from(rows.len()),
             rows,
             postings: Shelf::default(),
+            far_auditors: Vec::new(),
             ids: OnceLock::new(),
             id_range: None,
             ids_ascend: false,

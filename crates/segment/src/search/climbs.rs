@@ -1,7 +1,7 @@
 //! Searching an index for a recall: from rung to rung, until its ledger lets the search end.
 
 use super::{Question, SegmentPlan};
-use crate::auditor::{Asked, Auditor, Find, Served, Setting, run_once, standing_of};
+use crate::auditor::{Asked, Auditor, Cohort, Find, Served, Setting, run_once, standing_of};
 use crate::scratches::Buffers;
 use crate::sealed::SealedView;
 use std::cell::{Cell, RefCell};
@@ -11,7 +11,7 @@ use vicinal_planner::{Climb, Climber, Grounds, Need, Recall, Rivalry, Route, Ste
 use vicinal_types::Bitmap;
 
 /// How a climb has ended, for EXPLAIN.
-const VOUCHED: &str = "it ended where checked searches like this one have found enough";
+pub(super) const VOUCHED: &str = "it ended where checked searches like this one have found enough";
 const BLIND: &str = "no bound: too few searches like this one were checked yet; it went on until much more effort found nothing new";
 const SCANNED_BLIND: &str =
     "too few searches like this one were checked yet, so it scanned the rows that pass";
@@ -29,16 +29,19 @@ pub(super) struct Climbing<'a> {
 
 impl Climbing<'_> {
     /// Leaves the search for an audit.
-    fn offer(&self, climb: &Climb, climber: &Climber<'_>, step: Step, rivalry: Rivalry) {
-        let Climb { ladder, asked, .. } = *climb;
-        self.auditor.offer(self.query, &ladder, climber.need, || Asked {
-            query: self.query.to_vec(),
-            setting: Setting { ladder, allowed: self.allowed.cloned(), rows: self.rows },
-            rivalry,
-            served: matches!(step, Step::End(recall) if recall.at_least > 0.0)
-                .then_some(Served { rung: climber.rung, bound: asked }),
-            need: climber.need,
-            is_fair: false,
+    fn offer(
+        &self,
+        climb: &Climb,
+        climber: &Climber<'_>,
+        step: Step,
+        rivalry: Rivalry,
+        cohort: Cohort,
+    ) {
+        let ladder = climb.ladder;
+        self.auditor.offer(self.query, &ladder, cohort, climber.need, || {
+            let setting = Setting { ladder, allowed: self.allowed.cloned(), rows: self.rows };
+            let served = Served::new(climb, climber, step);
+            Asked { rivalry, served, ..Asked::new(self.query, setting, cohort) }
         });
     }
 }
@@ -59,14 +62,15 @@ impl Question {
         let mut work = Work::default();
         let mut next = Some(first);
         while let Some(climb) = next {
-            let mut climber = Climber::new(climb, &verdicts, climb.ladder.sorter(bearing, rivalry));
+            let sorter = climb.ladder.sorter(bearing, rivalry);
+            let mut climber = climbing.auditor.climber(climb, &verdicts, sorter, self.cohort);
             let (attempt, step) = climb_route(&climb, &mut climber, find, &mut buffers.scratch)?;
             work += attempt.work;
             if work.is_cut {
                 return Ok(Attempt { work, ..attempt });
             }
             if attempt.neighbors.is_some() {
-                climbing.offer(&climb, &climber, step, rivalry);
+                climbing.offer(&climb, &climber, step, rivalry, self.cohort);
             }
             match (step, attempt.neighbors) {
                 (Step::End(recall), Some(rows)) => {
@@ -101,12 +105,12 @@ impl Question {
         let gauge = auditor.gauge(&rows.vectors);
         let verdicts = auditor.verdicts();
         let sorter = climb.ladder.sorter(gauge.bearing(query, scratch), Rivalry::NONE);
-        let mut climber = Climber::new(climb, &verdicts, sorter);
+        let mut climber = auditor.climber(climb, &verdicts, sorter, self.cohort);
         let step = climber.judge(&standing_of(found, &climb.ladder));
         let Step::End(recall) = step else { return false };
         let allowed = part.passing.rows.as_ref();
         let climbing = Climbing { query, auditor, gauge, rows: rows.vectors.len(), allowed };
-        climbing.offer(&climb, &climber, step, Rivalry::NONE);
+        climbing.offer(&climb, &climber, step, Rivalry::NONE, self.cohort);
         self.shortfall.climbed(part.passing.count, recall);
         true
     }

@@ -2,18 +2,21 @@
 //!
 //! The first trip reads the codes of the nearest lists. The second reads the vectors with the best
 //! estimates, and those of the segments that are scanned. A radius or a page may need more rows than
-//! that has found, and then asks again for four times as many.
+//! that has found, and then asks again for four times as many. A search for a recall also asks again if
+//! its class needs more effort than is usual (`climbs`).
+
+mod climbs;
 
 use super::{Question, SegmentPlan};
+use crate::far::{Listed, Pick, Picking};
 use crate::fetch::by_distance;
 use crate::pack::{FarColumns, FarVectors};
 use crate::scratches::Candidate;
 use crate::view::View;
 use bytes::Bytes;
-use std::ops::Range;
 use vicinal_distance::Comparer;
-use vicinal_index::{Allowed, Estimates, FarLists, KeyRange, ListPiece, Probe, Terms};
-use vicinal_planner::{EffortUnit, SearchPlan};
+use vicinal_index::{Allowed, FarLists, KeyRange};
+use vicinal_planner::{Climb, EffortUnit, SearchPlan};
 use vicinal_tier::{Caching, Fetcher, Piece};
 use vicinal_types::Result;
 
@@ -51,14 +54,8 @@ struct Target<'a> {
     passing: u64,
     /// Its lists and the effort. None if it is scanned.
     lists: Option<(&'a FarLists, usize)>,
-}
-
-/// A row whose vector is compared with a query.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Pick {
-    target: u32,
-    place: u32,
-    query: usize,
+    /// Its own climb, if its lists are searched for a recall.
+    climb: Option<Climb>,
 }
 
 /// The rows of one query.
@@ -86,9 +83,18 @@ impl<'a> FarSearch<'a> {
         let first =
             question.passed_over.map(|each| k.saturating_add(each.saturating_mul(targets.len())));
         let mut wanted = first.unwrap_or_else(|| question.first_k(EffortUnit::Lists(0)).min(k));
+        // A page may want more rows than any one segment was planned for.
+        for target in &mut targets {
+            if target.climb.is_some_and(|climb| climb.ladder.group.k() < wanted) {
+                self.replan(target, wanted);
+            }
+        }
         while !open.is_empty() {
             let asked: Vec<_> = open.iter().map(|at| queries[*at]).collect();
-            let found = self.round(&targets, &asked, (k, wanted), &mut distances)?;
+            let found = match self.lead(&targets) {
+                Some(lead) => self.climb(&lead, &targets, &asked, k, &mut distances)?,
+                None => self.round(&targets, &asked, (k, wanted), &mut distances)?,
+            };
             let mut found = found.into_iter().map(|found| self.settle(found, (k, wanted)));
             open.retain(|at| found.next().flatten().map(|rows| answers[*at] = rows).is_none());
             wanted = wanted.saturating_mul(GROWTH);
@@ -139,6 +145,7 @@ impl<'a> FarSearch<'a> {
             allowed,
             passing,
             lists: lists_of(of, part.plan),
+            climb: part.climb,
         })
     }
 
@@ -148,7 +155,11 @@ impl<'a> FarSearch<'a> {
         let best =
             question.far_facts(far, passing, wanted, |of| of.ways(question.effort, wanted).best());
         let best = best.expect("the column of a target is far");
-        question.shortfall.went_farther(best.recall);
+        // The report counts climbs only where the first plan had one.
+        if best.climb.and(self.parts[target.at].climb).is_none() {
+            question.shortfall.went_farther(best.recall);
+        }
+        target.climb = best.climb;
         target.lists = lists_of(target.of, best.plan);
     }
 
@@ -160,18 +171,27 @@ impl<'a> FarSearch<'a> {
         (k, wanted): (usize, usize),
         distances: &mut u64,
     ) -> Result<Vec<Found>> {
-        let listed = || targets.iter().filter_map(|target| target.lists);
-        let compared =
-            listed().map(|(lists, effort)| lists.compared(wanted, effort)).max().unwrap_or(0);
-        // Among the rows of many segments, more estimates lie close together.
-        let compared =
-            compared.saturating_add(compared / 4 * listed().count().max(1).ilog2() as usize);
-        let together =
-            (PROBES_MAX / listed().count().max(1)).min(ESTIMATES_MAX / compared.max(1)).max(1);
+        let listed = Vec::from_iter((0..).zip(targets).filter_map(|(target, one)| {
+            let (lists, effort) = one.lists?;
+            Some(Listed {
+                target,
+                far: one.far,
+                vectors: one.of,
+                lists,
+                allowed: one.allowed,
+                effort,
+            })
+        }));
+        let cancel = &self.question.cancel;
+        let picking =
+            Picking { segments: &listed, wanted, fetcher: self.fetcher, cancel, is_counted: true };
+        let together = (PROBES_MAX / listed.len().max(1))
+            .min(ESTIMATES_MAX / picking.compared().max(1))
+            .max(1);
         let mut found = vec![Found::default(); queries.len()];
         for first in (0..queries.len()).step_by(together) {
             let some = first..queries.len().min(first + together);
-            let picks = self.estimate(targets, queries, some, (wanted, compared))?;
+            let picks = picking.picks(queries, some)?;
             let scanned = targets.iter().filter(|target| first == 0 && target.lists.is_none());
             let scans: Vec<_> = scanned
                 .flat_map(|of| of.scanned_pieces().into_iter().map(|piece| (*of, piece)))
@@ -180,66 +200,6 @@ impl<'a> FarSearch<'a> {
                 + self.compare((targets, &picks), &scans, (queries, k), &mut found)?;
         }
         Ok(found)
-    }
-
-    /// The first trip. Returns the rows with the best estimates of some queries, by segment and place.
-    fn estimate(
-        &self,
-        targets: &[Target<'a>],
-        queries: &[&[u8]],
-        some: Range<usize>,
-        (wanted, compared): (usize, usize),
-    ) -> Result<Vec<Pick>> {
-        let mut probes: Vec<(usize, Probe)> = Vec::new();
-        // The segment, the list, the probe, and the list's terms in it.
-        let mut looks: Vec<(u32, u32, usize, Terms)> = Vec::new();
-        for (number, target) in (0..).zip(targets) {
-            let Some((lists, effort)) = target.lists else { continue };
-            self.question.cancel.check()?;
-            for query in some.clone() {
-                let probe = lists.probe(queries[query], (wanted, effort), target.allowed);
-                looks.extend(
-                    probe.lists.iter().map(|&(list, term)| (number, list, probes.len(), term)),
-                );
-                probes.push((query - some.start, probe));
-            }
-        }
-        // One query takes its nearest lists first, so that few estimates of the others count.
-        if some.len() > 1 {
-            looks.sort_unstable_by_key(|&(target, list, probe, _)| (target, list, probe));
-        }
-        let (mut pieces, mut asked) =
-            (Vec::with_capacity(looks.len()), Vec::with_capacity(looks.len()));
-        for looks in looks.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
-            let (target, list) = (&targets[looks[0].0 as usize], looks[0].1);
-            let (lists, _) = target.lists.expect("it was probed");
-            target.far.pack.count_read(target.of.first_list + list as usize);
-            for (piece, places) in target.of.code_pieces(lists, list) {
-                pieces.push(target.far.piece(piece));
-                asked.push((target, lists, places, looks));
-            }
-        }
-        let mut best = vec![Estimates::new(wanted, compared); some.len()];
-        self.fetcher.each(&pieces, Caching::Both, &mut |at, codes| {
-            let (target, lists, places, looks) = &asked[at];
-            let is_whole = looks.iter().all(|&(segment, _, probe, term)| {
-                let ((query, probe), places) = (&probes[probe], places.clone());
-                lists.estimate(
-                    (probe, term),
-                    ListPiece { codes, places, segment },
-                    target.allowed,
-                    &mut best[*query],
-                )
-            });
-            self.check(at)?;
-            is_whole.then_some(()).ok_or_else(|| target.far.wrong(pieces[at].number))
-        })?;
-        let picks = some.zip(best).flat_map(|(query, best)| {
-            best.into_places().map(move |(target, place)| Pick { target, place, query })
-        });
-        let mut picks: Vec<_> = picks.collect();
-        picks.sort_unstable();
-        Ok(picks)
     }
 
     /// The second trip. Returns the distances that the scans have computed.

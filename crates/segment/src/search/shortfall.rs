@@ -27,6 +27,8 @@ struct Climbs {
     weakest: Recall,
     /// The number of the others.
     unbounded: u32,
+    /// How the last climb through the far segments has ended.
+    far_ending: Option<&'static str>,
 }
 
 impl Shortfall {
@@ -49,6 +51,7 @@ impl Shortfall {
             found: 0.0,
             weakest: Recall::EXACT,
             unbounded: 0,
+            far_ending: None,
         });
         climbs.rows += passing as f64;
         climbs.found += passing as f64 * f64::from(recall.expected);
@@ -59,10 +62,26 @@ impl Shortfall {
         }
     }
 
+    /// [`climbed`](Self::climbed) for all far segments together.
+    pub(super) fn climbed_far(&self, passing: u64, recall: Recall, ending: &'static str) {
+        self.climbed(passing, recall);
+        self.climbs.lock().iter_mut().for_each(|climbs| climbs.far_ending = Some(ending));
+    }
+
+    /// How the last climb through the far segments has ended, for EXPLAIN.
+    pub fn far_ending(&self) -> Option<&'static str> {
+        self.climbs.lock().and_then(|climbs| climbs.far_ending)
+    }
+
+    /// Forgets the climbs of an attempt that is made again.
+    pub fn forget_climbs(&self) {
+        *self.climbs.lock() = None;
+    }
+
     /// The mean recall of so many queries in the segments where they climb, once they have. A query
     /// without a bound counts as 0 in the bound.
     pub fn of_climbs(&self, queries: usize) -> Option<Recall> {
-        let Climbs { rows, found, weakest, unbounded } = (*self.climbs.lock())?;
+        let Climbs { rows, found, weakest, unbounded, .. } = (*self.climbs.lock())?;
         #[expect(clippy::cast_possible_truncation, reason = "between 0 and 1")]
         let expected = (found / rows) as f32;
         let bounded = (1.0 - unbounded as f32 / queries as f32).max(0.0);

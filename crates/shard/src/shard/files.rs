@@ -28,7 +28,7 @@ pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use fork::ChildState;
 pub use fork::{fork_folder, has_manifest, take_splits, write_empty_manifest};
 pub(crate) use id_range::IdRange;
-pub(crate) use index_entry::IndexEntry;
+pub(crate) use index_entry::{FarLedger, IndexEntry};
 pub use last_schema::{LoggedSchema, last_schema};
 pub(crate) use layout::{Layout, MergeStep, digest, digest_of};
 pub(crate) use lending::Described;

@@ -1,9 +1,10 @@
 //! Learns from real queries, at low priority.
 //!
-//! Searches for a recall wait with their index for an audit (`audits`). The pruning of sparse queries
+//! Searches for a recall wait with their index for an audit (`audits`, `far`). The pruning of sparse queries
 //! is learned in a like way (`sparse`). Recent queries are also kept for trials of indexes (`queries`).
 
 mod audits;
+mod far;
 mod queries;
 mod sparse;
 
@@ -14,6 +15,7 @@ use super::files::Files;
 use audits::Pace;
 use parking_lot::Mutex;
 use queries::Recorded;
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,6 +35,8 @@ pub struct Learning {
     is_running: AtomicBool,
     /// Rank: a leaf.
     pace: Mutex<Pace>,
+    /// When the last audits of far segments ran. Rank: a leaf.
+    last_far: Mutex<Option<Range<Instant>>>,
     /// The end of the current pause for sparse queries. Rank: a leaf.
     sparse_pause: Mutex<Option<Instant>>,
 }
@@ -40,13 +44,14 @@ pub struct Learning {
 impl Learning {
     pub(super) fn new(base: Arc<Base>, files: Arc<Files>) -> Self {
         let (recorded, is_running, pace, sparse_pause) = Default::default();
-        Self { base, files, recorded, is_running, pace, sparse_pause }
+        Self { base, files, recorded, is_running, pace, last_far: Mutex::default(), sparse_pause }
     }
 
     /// Queues a rerun of some recorded queries, to improve later searches. It has a lower priority
     /// than searches. Call this periodically.
     pub fn request_recall(self: &Arc<Self>) {
         let view = self.base.view();
+        self.request_far_audits(&view);
         let due = self.due_audits(&view);
         let are_sparse_due = self.are_sparse_due(&view);
         let is_any_due = due.is_some() || are_sparse_due;
@@ -77,7 +82,9 @@ impl Learning {
     /// Whether recorded queries wait to be rerun.
     pub(super) fn has_pending_work(&self) -> bool {
         let view = self.base.view();
-        audits::next(&view).is_some() || sparse::next(&view, &self.base.recipes.load()).is_some()
+        audits::next(&view).is_some()
+            || far::next(&view).is_some()
+            || sparse::next(&view, &self.base.recipes.load()).is_some()
     }
 
     /// How much more users' queries miss than was measured, for each index with enough data.

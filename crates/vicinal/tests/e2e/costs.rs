@@ -128,7 +128,7 @@ fn send(address: SocketAddr, method: &str, path: &str, body: &[u8]) -> (u16, Str
 }
 
 /// The status is 0 if the connection ends without an answer.
-fn send_within(
+pub(crate) fn send_within(
     address: SocketAddr,
     (method, path): (&str, &str),
     body: &[u8],

@@ -8,6 +8,7 @@ mod answers;
 mod cursors;
 mod documents;
 mod far;
+mod formats;
 mod graphs;
 mod life;
 mod member;

@@ -35,13 +35,15 @@ impl PartSearch {
     fn request(&self, view: &Arc<View>, stage: &Checked, search: Search) -> Result<Request> {
         let given =
             Some((Arc::clone(view), self.filters[stage.filter].clone(), self.tenants.clone()));
-        Request::checked(
+        let mut request = Request::checked(
             Arc::clone(&self.resources),
             Arc::clone(&self.live),
             search,
             self.cancel.clone(),
             given,
-        )
+        )?;
+        request.set_cohort(self.cohort);
+        Ok(request)
     }
 }
 

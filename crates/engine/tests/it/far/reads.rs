@@ -57,7 +57,7 @@ fn exact_searches_gets_and_scrolls_equal_those_of_a_near_copy() {
 }
 
 #[test]
-fn queries_like_the_rows_get_their_recall_and_lists_promise_none() {
+fn queries_like_the_rows_get_their_recall() {
     for metric in METRICS {
         let twins = shared(metric);
         for (k, text) in [
@@ -89,7 +89,7 @@ fn queries_like_the_rows_get_their_recall_and_lists_promise_none() {
             let error = recalls.iter().map(|of| (of - recall).powi(2)).sum::<f32>().sqrt() / 200.0;
             let promised = found.report.recall.unwrap().at_least;
             assert!(
-                recall + 2.0 * error >= promised.max(0.95) && [0.0, 1.0].contains(&promised),
+                recall + 2.0 * error >= promised.max(0.95),
                 "{metric} {k} {text:?}: {recall} ± {error}, promised {promised}"
             );
             assert!(

@@ -16,6 +16,7 @@ fn climb(route: Route, k: usize) -> Climb {
         effort_max: usize::MAX,
         scan_nanos: u64::MAX,
         has_codes: true,
+        blind: None,
     }
 }
 
@@ -33,7 +34,13 @@ fn audit(route: Route, standing: Standing, whole: usize) -> Audit {
     let keys = |from: u8| Vec::from_iter((from..from + 10).map(f32::from));
     let rerun = |rung| Some(Rerun { standing, keys: keys(u8::from(rung < whole)), visits: 50 });
     let sorter = climb(route, 10).ladder.sorter(BEARING, Rivalry::NONE);
-    Audit { sorter, is_row: true, truth: keys(0), reruns: (0..=whole).map(rerun).collect() }
+    Audit {
+        sorter,
+        is_row: true,
+        spot: 0,
+        truth: keys(0),
+        reruns: (0..=whole).map(rerun).collect(),
+    }
 }
 
 fn booked(mut ledger: Ledger, count: usize, audit: &Audit) -> Ledger {
@@ -123,6 +130,24 @@ fn other_indexes_go_straight_to_the_rung_of_their_class() {
     let end = |contrast| run(climb(Route::Own, 10), &ledger, standing(contrast));
     assert_eq!(end(0.67), (vec![0, 6], Some(Grounds::Rows(50))));
     assert_eq!(end(0.25), (vec![0, 4], Some(Grounds::Assumed)));
+}
+
+#[test]
+fn far_searches_take_one_generous_rung_without_a_bound_and_never_scan() {
+    let ladder = Ladder::new(Route::Far, EffortUnit::Lists(900), 10, ROWS, ROWS);
+    assert_eq!([ladder.effort(6), ladder.far_effort(6, 225)], [80, 40]);
+    let end = |ledger: &Ledger, contrast| {
+        let other = Climb::far(ladder, 0.95, 38);
+        let climb =
+            Climb::far(ladder, 0.95, 19).joined([other].into_iter(), &Verdicts::new(ledger));
+        run(climb, ledger, standing(contrast))
+    };
+    let audited = |whole| booked(Ledger::default(), 200, &audit(Route::Far, standing(0.67), whole));
+    let unbounded = Some(Grounds::Assumed);
+    assert_eq!(end(&Ledger::default(), 0.67), (vec![8], unbounded));
+    assert_eq!(end(&audited(3), 0.67), (vec![3], Some(Grounds::Rows(200))));
+    assert_eq!(end(&audited(3), 0.25), (vec![3, 8], unbounded));
+    assert_eq!(end(&audited(RUNGS), 0.67), (vec![8, RUNGS - 1], unbounded));
 }
 
 #[test]

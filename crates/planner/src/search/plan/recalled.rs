@@ -4,13 +4,12 @@ use super::{Candidate, Candidates, Prediction, SearchPlan, Segment, Way};
 use crate::search::class::Route;
 use crate::search::climb::{Climb, FIRST_OF_CODES};
 use crate::search::cost::{Cost, MASKED_FACTOR};
-use crate::search::effort::{Indexed, OUT_OF_REACH};
+use crate::search::effort::{CHECKED, Indexed, OUT_OF_REACH};
 use crate::search::filters::{compared, listed_codes, looks_at_codes, probed_lists};
 use crate::search::ladder::Ladder;
 use crate::search::recall::Recall;
 use crate::search::unit::EffortUnit;
 
-const CHECKED: &str = "ends where checked searches like this one have found enough; only a run shows where that is, and whether there were any";
 const UNCHECKED: &str =
     "few searches for so many rows among so many were checked yet, so it may have no bound";
 const TOO_FEW: &str = "the effort needed would take in a large part of the rows that pass";
@@ -79,6 +78,7 @@ impl Wish<'_> {
                 let visits = if is_masked { visits * MASKED_FACTOR } else { visits };
                 Cost::of_visits(effort, visits, indexed, row)
             }
+            (Route::Far, _) => unreachable!("a far segment has ways of its own"),
             (Route::Walk | Route::Own, None) => {
                 Cost::of_index(effort, indexed, ladder.passing, row)
             }
@@ -87,8 +87,8 @@ impl Wish<'_> {
         let effort_max =
             if route == Route::Own { effort.saturating_mul(times) } else { usize::MAX };
         let first = if route == Route::Walk { 0 } else { rung };
-        let climb =
-            Climb { ladder, asked, first, effort_max, scan_nanos, has_codes: indexed.has_codes };
+        let has_codes = indexed.has_codes;
+        let climb = Climb { ladder, asked, first, effort_max, scan_nanos, has_codes, blind: None };
         Some(Prediction { plan: SearchPlan::Index { effort }, cost, recall, climb: Some(climb) })
     }
 }

@@ -1,10 +1,10 @@
-//! An index in the manifest: its file, its recall curve and its ledger.
+//! An index in the manifest: its file, its recall curve and its ledger. A far column has only a ledger.
 
 use crate::document::Later;
 use serde::{Deserialize, Serialize};
 use vicinal_index::Index;
 use vicinal_planner::{Cell, Class, Learned, Ledger, RUNGS, Tally};
-use vicinal_segment::BuiltIndex;
+use vicinal_segment::{BuiltIndex, SegmentFile};
 use vicinal_types::{Among, ColumnId, RecallCurve};
 
 /// Neighbours and queries of the curve in version 0.1.0, which did not write them down.
@@ -56,6 +56,29 @@ struct ClassEntry {
     /// For each rung the visits, and then in hundredths what rows and what queries have had: audits,
     /// rows owed and rows missed. The last cell stands for all higher rungs.
     cells: Vec<[u64; 7]>,
+}
+
+/// The ledger of a far column.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FarLedger {
+    column: ColumnId,
+    ledger: Vec<ClassEntry>,
+}
+
+impl FarLedger {
+    /// Those of a segment that have audits.
+    pub(crate) fn all(file: &SegmentFile) -> Vec<Self> {
+        let all = file.far_auditors.iter();
+        let all = all.map(|far| Self { column: far.column, ledger: encode(&far.auditor.ledger()) });
+        all.filter(|far| !far.ledger.is_empty()).collect()
+    }
+
+    /// Gives it back to its segment, unless the column was dropped.
+    pub(crate) fn restore(&self, file: &SegmentFile) {
+        if let Some(far) = file.far_auditor(self.column) {
+            far.auditor.amend(|ledger| *ledger = decode(&self.ledger));
+        }
+    }
 }
 
 impl IndexEntry {

@@ -84,6 +84,7 @@ pub(crate) fn open_segment(
         }
         None => Vec::new(),
     };
+    entry.far_ledgers.iter().for_each(|ledger| ledger.restore(&sealed));
     let indexes = open_indexes(disk, dir, &sealed, entry);
     let scalar_indexes = open_scalar_indexes(disk, dir, &sealed, schema, entry);
     open_postings(disk, dir, &sealed, entry);

@@ -8,7 +8,7 @@ mod past;
 pub(crate) use past::{Cause, NotesEntry, Past, PastSegment, latest_by};
 
 use super::id_range::IdRange;
-use super::index_entry::IndexEntry;
+use super::index_entry::{FarLedger, IndexEntry};
 use super::layout::Layout;
 use crate::document::{self, Later, ShardNeeds};
 use crate::shard::write::Fence;
@@ -113,6 +113,9 @@ pub(crate) struct SegmentEntry {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) moved: Vec<MovedRun>,
     pub(crate) indexes: Vec<IndexEntry>,
+    /// Earlier releases ignore them, and have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) far_ledgers: Vec<FarLedger>,
     /// The file of its scalar columns' indexes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) scalar_indexes: Option<u64>,
@@ -288,6 +291,7 @@ impl SegmentEntry {
             tombstones: None,
             moved: Vec::new(),
             indexes: Vec::new(),
+            far_ledgers: Vec::new(),
             scalar_indexes: None,
             postings: Vec::new(),
             choices: Vec::new(),

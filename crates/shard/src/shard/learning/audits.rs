@@ -1,6 +1,7 @@
 //! Gives the audits of a shard's indexes their share of a thread, and stores the ledgers.
 
 use super::Learning;
+use crate::shard::files::FarLedger;
 use std::time::{Duration, Instant};
 use vicinal_index::Scratch;
 use vicinal_planner::Need;
@@ -26,7 +27,7 @@ pub(super) struct Pace {
 }
 
 /// Audits with this need take one part in so many of a thread.
-fn share(need: Need) -> u32 {
+pub(super) fn share(need: Need) -> u32 {
     match need {
         Need::Blind | Need::Urgent => 4,
         Need::Useful => 32,
@@ -116,7 +117,7 @@ impl Learning {
     }
 
     /// Saves the ledgers of all indexes in the manifest.
-    fn store_ledgers(&self) -> Result<()> {
+    pub(super) fn store_ledgers(&self) -> Result<()> {
         self.files.check_manifest()?;
         let view = self.base.view();
         self.files.commit(|body| {
@@ -124,6 +125,7 @@ impl Learning {
                 let SegmentView::Sealed(sealed) = segment else { continue };
                 // A segment may have been merged away meanwhile, or got another index.
                 let Some(entry) = body.segment(sealed.file.id) else { continue };
+                entry.far_ledgers = FarLedger::all(&sealed.file);
                 for index in &mut entry.indexes {
                     let built =
                         sealed.index(index.column).filter(|built| index.has_curve_of(built));

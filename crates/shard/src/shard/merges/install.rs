@@ -4,7 +4,8 @@ use super::Merges;
 use super::output::{Input, Output};
 use crate::shard::files::Addition;
 use crate::shard::files::{
-    Body, FileKind, IdRange, IndexEntry, MergeStep, MovedRun, SegmentEntry, TombstonesEntry,
+    Body, FarLedger, FileKind, IdRange, IndexEntry, MergeStep, MovedRun, SegmentEntry,
+    TombstonesEntry,
 };
 use crate::shard::write::{SealedState, State};
 use std::path::PathBuf;
@@ -159,6 +160,12 @@ fn inherit_lessons(state: &State, inputs: &[Input], output: &Output) {
     for (_, heir) in &output.indexes {
         state.sealed[at].view.index(heir.column).inspect(|former| heir.inherit(former, times));
     }
+    for heir in &output.sealed.far_auditors {
+        if let Some(former) = state.sealed[at].view.file.far_auditor(heir.column) {
+            let inherited = former.auditor.ledger().grown(times);
+            heir.auditor.amend(|ledger| *ledger = inherited);
+        }
+    }
 }
 
 /// The runs that leave the inputs of a tenant's move.
@@ -211,6 +218,7 @@ fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
         tombstones,
         indexes: output.indexes.iter().map(index).collect(),
         scalar_indexes: output.scalar_indexes.as_ref().map(|(file, _)| *file),
+        far_ledgers: FarLedger::all(&output.sealed),
         choices: output.choices.clone(),
         postings: output.postings.clone(),
         ..SegmentEntry::new(output.sealed.id, output.file, output.sealed.rows.len())

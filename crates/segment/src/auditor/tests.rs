@@ -1,0 +1,50 @@
+//! Callers whose queries share a class, and are not equally hard.
+
+use super::*;
+use vicinal_planner::{EffortUnit, Rerun, Rivalry, Step};
+use vicinal_types::{Bearing, Standing};
+
+/// Searches and audits a query that misses half of its answer below the rung `whole`. Returns the rung
+/// at which it got a bound.
+fn ask(auditor: &Auditor, caller: &str, spot: u64, whole: usize) -> Option<usize> {
+    let cohort = Cohort::named(caller);
+    let ladder = Ladder::new(Route::Far, EffortUnit::Lists(900), 10, 1 << 20, 1 << 20);
+    let verdicts = auditor.verdicts();
+    let climb = Climb::far(ladder, 0.95, 40).joined(std::iter::empty(), &verdicts);
+    let bearing = Bearing { average: 1.0, span: 1.0, is_open: false, distance: 1.0 };
+    let sorter = ladder.sorter(bearing, Rivalry::NONE);
+    let standing = Standing { first: 0.4, last: 0.5, passing_links: None, vertices: 0 };
+    let mut climber = auditor.climber(climb, &verdicts, sorter, cohort);
+    let step =
+        std::iter::repeat_with(|| climber.judge(&standing)).find(|step| *step != Step::Higher);
+    let served = Served::new(&climb, &climber, step?);
+
+    let keys = |from: u8| Vec::from_iter((from..from + 10).map(f32::from));
+    let rerun = |rung| Some(Rerun { standing, keys: keys(5 * u8::from(rung < whole)), visits: 0 });
+    let reruns = (0..=whole).map(rerun).collect();
+    let asked = Asked::new(&[], Setting { ladder, allowed: None, rows: 0 }, cohort);
+    let audit = Audit { sorter, is_row: false, spot, truth: keys(0), reruns };
+    auditor.book(&audit, &Asked { served, ..asked });
+    auditor.publish();
+    served.map(|served| served.rung)
+}
+
+#[test]
+fn a_flood_of_almost_equal_queries_vouches_for_no_others() {
+    let auditor = Auditor::default();
+    (0..200).for_each(|_| _ = ask(&auditor, "flood", 7, 0));
+    assert_eq!(ask(&auditor, "other", 8, 3), None);
+}
+
+#[test]
+fn a_caller_keeps_its_recall_beside_a_flood_of_easier_queries() {
+    let auditor = Auditor::default();
+    let round = |number: u64, whole| {
+        let flood = (1..30).map(|at| ask(&auditor, "flood", 30 * number + at, 1));
+        [flood.fold(None, |_, rung| rung), ask(&auditor, "other", 30 * number, whole)]
+    };
+    let rungs = Vec::from_iter((0..60).map(|number| round(number, 3)));
+    assert!(rungs[30..].iter().all(|both| *both == [Some(1), Some(3)]), "{rungs:?}");
+    (2_000..2_300).for_each(|spot| _ = ask(&auditor, "other", spot, 1));
+    assert_eq!(round(100, 1), [Some(1); 2], "its queries have become easy too");
+}
