@@ -7,9 +7,15 @@ use vicinal_types::{Bearing, Standing};
 /// The largest `k` of each band. Later bands double it.
 const K_TOPS: [usize; 11] = [1, 4, 10, 20, 32, 50, 100, 200, 320, 500, 1_000];
 
-/// A row counts as the query itself if it lacks less than this part of the contrast that the last
+/// A row counts as the query or a near copy if it lacks less than this part of the contrast that the last
 /// wanted row lacks.
-const HIT_LACK: f32 = 0.05;
+const HIT_LACK: f32 = 0.3;
+
+/// The nearest row stands out if it gains this part of the contrast that the last wanted row lacks.
+const STEEP_GAIN: f32 = 0.25;
+
+/// Or if it has so many times the contrast of that row. In many dimensions all contrasts are low.
+const STEEP_TIMES: f32 = 1.5;
 
 /// Bands of contrast are twentieths up to this one. Each later band is twice as close to 1.
 const FINE_FROM: f32 = 0.9;
@@ -49,12 +55,14 @@ pub struct Group {
 pub enum Lead {
     /// Nothing does.
     Alone,
-    /// It has found the query itself, whose links give the answer away.
+    /// It has found the query itself or a near copy, whose links give the answer away.
     Hit,
     /// Other segments have rows that beat some of its own.
     Ahead,
     /// Other segments have a whole answer that beats all of its rows.
     Behind,
+    /// Its nearest row stands out from the others, like a stored row's siblings. Such rows are easy to find.
+    Steep,
 }
 
 /// Searches that are alike.
@@ -75,8 +83,9 @@ pub struct Class {
 /// The classes of one search at one rung.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Classes {
+    /// The class by its own rows, which are flat or steep.
     pub(crate) alone: Class,
-    /// The class with its lead, if it has one.
+    /// The class with a further lead, if it has one.
     pub(crate) led: Option<Class>,
 }
 
@@ -145,7 +154,7 @@ impl Class {
         let [route, k_band, halvings, lead, favour, distance, contrast] = numbers;
         let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own, Route::Far];
         let route = routes.into_iter().find(|known| *known as i8 == route)?;
-        let leads = [Lead::Alone, Lead::Hit, Lead::Ahead, Lead::Behind];
+        let leads = [Lead::Alone, Lead::Hit, Lead::Ahead, Lead::Behind, Lead::Steep];
         let lead = leads.into_iter().find(|known| *known as i8 == lead)?;
         let group =
             Group { route, k_band: k_band.try_into().ok()?, halvings: halvings.try_into().ok()? };
@@ -191,18 +200,22 @@ impl Sorter {
         };
         let Self { group, distance, .. } = *self;
         let contrast = self.band(standing.last);
-        let alone = Class { group, lead: Lead::Alone, favour, distance, contrast };
-        let lack = |key| (1.0 - self.bearing.contrast(key)).abs();
+        let first = self.bearing.contrast(standing.first);
+        let last = self.bearing.contrast(standing.last);
+        let lack = |contrast: f32| (1.0 - contrast).abs();
+        let is_steep =
+            first - last > STEEP_GAIN * lack(last) || last > 0.0 && first > STEEP_TIMES * last;
+        let lead = if is_steep { Lead::Steep } else { Lead::Alone };
+        let alone = Class { group, lead, favour, distance, contrast };
         let bar = self.rivalry.bar;
-        let led =
-            if standing.last.is_finite() && lack(standing.first) < HIT_LACK * lack(standing.last) {
-                Some(Class { lead: Lead::Hit, ..alone })
-            } else if bar < standing.last {
-                let lead = if bar < standing.first { Lead::Behind } else { Lead::Ahead };
-                Some(Class { lead, contrast: self.band(bar), ..alone })
-            } else {
-                None
-            };
+        let led = if standing.last.is_finite() && lack(first) < HIT_LACK * lack(last) {
+            Some(Class { lead: Lead::Hit, ..alone })
+        } else if bar < standing.last {
+            let lead = if bar < standing.first { Lead::Behind } else { Lead::Ahead };
+            Some(Class { lead, contrast: self.band(bar), ..alone })
+        } else {
+            None
+        };
         Classes { alone, led }
     }
 

@@ -2,7 +2,8 @@
 //!
 //! It ends at the first rung that the ledger vouches for. If there is none for its class, it compares
 //! all rows where that is cheap, or where audits have shown that no rung will do. Otherwise it goes on
-//! until several times the effort has found nothing new, and reports no bound.
+//! until several times the effort has found nothing new, and reports no bound. The less the few audits
+//! of its class say, the further it goes.
 //!
 //! Far segments are too slow for either. Their search takes one generous rung instead.
 
@@ -29,6 +30,13 @@ const STEADY_RUNGS_MIN: usize = 2;
 
 /// Nor does a walk without a bound end below this beam. It may be inside a tight cluster.
 const BLIND_BEAM_MIN: usize = 128;
+
+/// The same, and the time of a cheap scan, for a stranger: a query that is unlike all audited ones.
+const STRANGER_BEAM_MIN: usize = 1_024;
+const STRANGER_CHEAP_NANOS: u64 = 1_000_000;
+
+/// A far search of a stranger takes so many rungs more.
+const STRANGER_FAR_RUNGS: usize = 2;
 
 /// A walk gives up no earlier than after this part of the work of a scan. Its class may still improve.
 const TRIED_ONE_IN: u64 = 8;
@@ -216,10 +224,10 @@ impl<'a> Climber<'a> {
         let goal = (self.rung + 1..RUNGS).find(|rung| vouch(*rung).is_some());
         match goal {
             Some(goal) if self.pays(goal, standing) => self.rise(goal),
-            _ if self.climb.blind.is_some() => self.go_far(is_known),
+            _ if self.climb.blind.is_some() => self.go_far(is_known, [led, alone]),
             Some(_) => self.give_up(standing),
             None if is_known => self.give_up(standing),
-            None => self.go_blind(standing),
+            None => self.go_blind(standing, [led, alone]),
         }
     }
 
@@ -249,30 +257,43 @@ impl<'a> Climber<'a> {
         Step::GiveUp
     }
 
+    /// Whether no audit hints that a rung will do. In an index without any audits that would hold for
+    /// all queries, and their effort would overload the node.
+    fn is_stranger(&self, verdicts: [Option<&Verdict>; 2], rung: usize) -> bool {
+        let hints = |verdict: &Verdict| verdict.marks[rung].hints_at(self.climb.asked);
+        !self.verdicts.are_empty() && !verdicts.into_iter().flatten().any(hints)
+    }
+
     /// The step of a far search that no rung vouches for.
-    fn go_far(&mut self, is_known: bool) -> Step {
+    fn go_far(&mut self, is_known: bool, verdicts: [Option<&Verdict>; 2]) -> Step {
         if !is_known {
             self.need = Need::Blind;
         }
         let last = self.climb.blind.filter(|_| !is_known).unwrap_or(self.climb.ladder.top());
         if self.rung < last {
-            self.rise(last)
+            let more = if self.is_stranger(verdicts, last) { STRANGER_FAR_RUNGS } else { 0 };
+            self.rise((last + more).min(self.climb.ladder.top()))
         } else {
             Step::End(Recall::assumed(self.climb.asked))
         }
     }
 
     /// The step of a search whose class has too few audits.
-    fn go_blind(&mut self, standing: &Standing) -> Step {
+    fn go_blind(&mut self, standing: &Standing, verdicts: [Option<&Verdict>; 2]) -> Step {
         self.need = Need::Blind;
-        if self.climb.scan_nanos <= CHEAP_NANOS {
+        let is_lost = self.is_walk() && self.is_stranger(verdicts, RUNGS - 1);
+        if self.climb.scan_nanos <= if is_lost { STRANGER_CHEAP_NANOS } else { CHEAP_NANOS } {
             return self.give_up(standing);
         }
         #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
         let stricter = ((0.05 / (1.0 - self.climb.asked)).log2() + 0.5) as usize;
         let needed = STEADY_RUNGS + stricter.min(RUNGS);
         let steady = self.rung - self.steady_since;
-        let is_wide = !self.is_walk() || self.effort() >= BLIND_BEAM_MIN;
+        let is_stranger = self.is_stranger(verdicts, self.rung);
+        let beam_min = if is_stranger { STRANGER_BEAM_MIN } else { BLIND_BEAM_MIN };
+        let warns = |verdict: &Verdict| verdict.marks[self.rung].warns_of(self.climb.asked);
+        let is_warned = is_stranger && verdicts.into_iter().flatten().any(warns);
+        let is_wide = !is_warned && (!self.is_walk() || self.effort() >= beam_min);
         let is_last = !self.climb.has(self.rung + 1);
         if is_wide && (steady >= needed || is_last && steady >= STEADY_RUNGS_MIN) {
             return Step::End(Recall::assumed(self.climb.asked));

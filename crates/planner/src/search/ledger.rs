@@ -9,7 +9,7 @@ use vicinal_types::Standing;
 const AUDITS_MAX: f32 = 1_024.0;
 
 /// Beyond so many classes, a new one takes the place of that with the fewest audits.
-const CLASSES_MAX: usize = 512;
+const CLASSES_MAX: usize = 768;
 
 /// A segment that owes nothing to an answer may still miss as if it owed this part of its share of
 /// the rows. Otherwise a rare near row would make it search long for all queries.
@@ -43,7 +43,10 @@ impl Tally {
 
     /// The same mean with the weight of at most so many audits.
     fn at_most(self, audits: f32) -> Self {
-        let part = (audits / self.audits).min(1.0);
+        self.times((audits / self.audits).min(1.0))
+    }
+
+    fn times(self, part: f32) -> Self {
         Self { audits: self.audits * part, owed: self.owed * part, missed: self.missed * part }
     }
 
@@ -72,6 +75,13 @@ pub struct Cell {
 impl Cell {
     pub(crate) fn both(&self) -> Tally {
         self.rows.plus(self.queries)
+    }
+
+    /// With the audits of another cell, which get the weight of at most so many.
+    pub(crate) fn with(self, other: &Self, audits: f32) -> Self {
+        let part = (audits / other.both().audits).min(1.0);
+        let rows = self.rows.plus(other.rows.times(part));
+        Self { rows, queries: self.queries.plus(other.queries.times(part)), ..self }
     }
 }
 

@@ -9,13 +9,17 @@ use super::ladder::RUNGS;
 use super::ledger::{Cell, Ledger, Tally};
 use super::recall::{Grounds, Recall};
 use super::unit::rounded_up;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The part of the allowed misses that a cell may use.
 const SPARE: f32 = 0.8;
 
 /// A cell adds the audits of these bands of less contrast, whose searches are harder.
 const HARDER: [i8; 4] = [-1, -2, -3, -4];
+
+/// A flat class adds up to so many audits of the steep one for each of its own. They may confirm what it
+/// has seen, and cannot stand in for it.
+const STEEP_PER_FLAT: f32 = 3.0;
 
 /// A class that is not known to be harder, so many bands away.
 struct Neighbor {
@@ -38,6 +42,9 @@ const LUCK: f32 = 0.5;
 
 /// A class without audits of its own is left out unless it vouches for missing less than this.
 const ALLOWANCE_MAX: f32 = 0.2;
+
+/// Below this allowance, which takes eight audits, they hint at what a search finds.
+const HINT_ALLOWANCE: f32 = 0.15;
 
 /// The usual rung suits this share of the searches. A walk only predicts its cost by it. Other
 /// searches begin there, and begin again if it is too low.
@@ -62,6 +69,16 @@ impl Mark {
     pub(crate) fn vouch(&self, asked: f32) -> Option<Recall> {
         let recall = Recall { expected: 1.0 - self.missed, at_least: asked, grounds: self.grounds };
         (self.allowance <= 1.0 - asked).then_some(recall)
+    }
+
+    /// Whether a few audits have found enough, though they are too few for a bound.
+    pub(crate) fn hints_at(&self, asked: f32) -> bool {
+        self.allowance < HINT_ALLOWANCE && !self.warns_of(asked)
+    }
+
+    /// Whether the audits so far have missed too much.
+    pub(crate) fn warns_of(&self, asked: f32) -> bool {
+        self.missed > 1.0 - asked
     }
 
     fn of(rows: Tally, queries: Tally) -> Self {
@@ -113,12 +130,13 @@ impl Verdicts {
             let beside = NEIGHBORS.map(|by| class.moved(-by.contrast, -by.distance));
             easier.into_iter().chain(beside).chain([*class])
         };
-        let mut classes = Vec::from_iter(ledger.classes.keys().flat_map(around));
+        let pools = pools(ledger);
+        let mut classes = Vec::from_iter(pools.keys().flat_map(around));
         classes.sort_unstable_by_key(|class| class.key());
         classes.dedup();
         let mut all = Self::default();
         for class in classes {
-            let verdict = verdict(ledger, class);
+            let verdict = verdict(ledger, &pools, class);
             if verdict.audits > 0.0
                 || verdict.marks.iter().any(|mark| mark.allowance < ALLOWANCE_MAX)
             {
@@ -134,6 +152,11 @@ impl Verdicts {
     #[inline]
     pub(crate) fn of(&self, class: Class) -> Option<&Verdict> {
         self.keys.binary_search(&class.key()).ok().map(|at| &self.verdicts[at])
+    }
+
+    /// Whether nothing at all was audited, as in an index of an earlier release.
+    pub(crate) fn are_empty(&self) -> bool {
+        self.keys.is_empty()
     }
 
     fn group(&self, group: Group) -> Option<&Usual> {
@@ -163,7 +186,9 @@ impl Verdicts {
 
     fn usual_of(&self, ledger: &Ledger, group: Group) -> Usual {
         // Every audit is in one of these classes.
-        let is_of = |class: &Class| class.group == group && class.lead <= Lead::Hit;
+        let is_of = |class: &Class| {
+            class.group == group && !matches!(class.lead, Lead::Ahead | Lead::Behind)
+        };
         let classes = Vec::from_iter(ledger.classes.iter().filter(|(class, _)| is_of(class)));
         let share = if group.route == Route::Walk { USUAL_OF_WALKS } else { USUAL_OF_OTHERS };
         let marks = std::array::from_fn(|rung| {
@@ -190,22 +215,42 @@ impl Verdicts {
     }
 }
 
-fn verdict(ledger: &Ledger, class: Class) -> Verdict {
+type Pools = BTreeMap<Class, Box<[Cell; RUNGS]>>;
+
+/// The cells of each class, with what flat and steep searches say about each other.
+fn pools(ledger: &Ledger) -> Pools {
+    let mut pools = ledger.classes.clone();
+    for (class, flat) in ledger.classes.iter().filter(|(class, _)| class.lead == Lead::Alone) {
+        let steep = pools.entry(Class { lead: Lead::Steep, ..*class }).or_default();
+        let mut pooled = flat.clone();
+        for (flat, steep) in pooled.iter_mut().zip(steep.iter_mut()) {
+            let confirmed = flat.with(steep, STEEP_PER_FLAT * flat.both().audits);
+            *steep = steep.with(flat, f32::INFINITY);
+            *flat = confirmed;
+        }
+        pools.insert(*class, pooled);
+    }
+    pools
+}
+
+fn verdict(ledger: &Ledger, pools: &Pools, class: Class) -> Verdict {
     let nothing = [Cell::default(); RUNGS];
     let cells = |contrast, distance| {
-        ledger.classes.get(&class.moved(contrast, distance)).map_or(&nothing, |cells| &**cells)
+        pools.get(&class.moved(contrast, distance)).map_or(&nothing, |cells| &**cells)
     };
-    let own = cells(0, 0);
+    let own = ledger.classes.get(&class).map_or(&nothing, |cells| &**cells);
+    let pooled = cells(0, 0);
     let harder = HARDER.map(|bands| cells(bands, 0));
     let neighbors = NEIGHBORS.map(|by| (cells(by.contrast, by.distance), by.caution));
     let marks = std::array::from_fn(|rung| {
-        let Cell { mut rows, mut queries, .. } = own[rung];
+        let Cell { mut rows, mut queries, .. } = pooled[rung];
         let mut best = Mark::of(rows, queries);
         let mut consider = |mark: Mark| {
             if mark.allowance < best.allowance {
                 best = mark;
             }
         };
+        consider(Mark::of(own[rung].rows, own[rung].queries));
         for (cells, caution) in neighbors {
             if let Some(cell) = rung.checked_sub(caution).map(|lower| cells[lower]) {
                 consider(Mark::of(rows.plus(cell.rows), queries.plus(cell.queries)));
@@ -225,6 +270,6 @@ fn verdict(ledger: &Ledger, class: Class) -> Verdict {
         }
         best
     });
-    let last = own[RUNGS - 1];
+    let last = pooled[RUNGS - 1];
     Verdict { marks, audits: last.both().weight(), queries: last.queries.weight() }
 }

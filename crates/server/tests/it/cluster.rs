@@ -6,6 +6,7 @@ mod multi;
 mod names;
 mod ranking;
 mod reads;
+mod recall;
 mod secret;
 mod snapshots;
 mod tenants;

@@ -30,20 +30,26 @@ fn chunk(id: i64) -> Vec<f32> {
     document.iter().zip(noise(2, id)).map(|(document, own)| document + 0.2 * own).collect()
 }
 
-fn add_segment(engine: &Engine, ids: Range<i64>) {
-    let vectors = vec![(ColumnId(1), VectorInput::Floats(ids.clone().flat_map(chunk).collect()))];
+fn add_segment(engine: &Engine, ids: Range<i64>, row: impl Fn(i64) -> Vec<f32>) {
+    let vectors = vec![(ColumnId(1), VectorInput::Floats(ids.clone().flat_map(row).collect()))];
     let rows =
         RowBatch { ids: Ids::Int(range(ids)), vectors, scalars: vec![], null_vectors: vec![] };
     engine.write_blocking("", NAME, Write::Insert(rows), None).expect("an insert");
     flush(engine);
 }
 
-fn loaded(disk: &SimDisk, kind: IndexKind, segments: i64) -> Engine {
+fn declared(disk: &SimDisk, kind: IndexKind, metric: Metric) -> Engine {
     let engine = open(disk).expect("an empty disk");
-    let spec = one_column(DIM, Metric::Cosine, IndexSpec { kind, ..IndexSpec::default() });
+    let spec = one_column(DIM, metric, IndexSpec { kind, ..IndexSpec::default() });
     engine.create_collection("", spec, None).expect("a declaration");
-    (0..segments)
-        .for_each(|at| add_segment(&engine, at * ROWS / segments..(at + 1) * ROWS / segments));
+    engine
+}
+
+fn loaded(disk: &SimDisk, kind: IndexKind, segments: i64) -> Engine {
+    let engine = declared(disk, kind, Metric::Cosine);
+    (0..segments).for_each(|at| {
+        add_segment(&engine, at * ROWS / segments..(at + 1) * ROWS / segments, chunk)
+    });
     engine
 }
 
@@ -101,6 +107,42 @@ fn the_first_queries_of_a_new_kind_get_their_recall() {
         check("deleted rows", &question);
         engine.close();
     }
+}
+
+/// A row of one of many unrelated groups of this size.
+fn member(id: i64, size: i64, spread: f32) -> Vec<f32> {
+    noise(3, id / size).zip(noise(4, id)).map(|(group, own)| group + spread * own).collect()
+}
+
+#[test]
+fn rows_whose_siblings_fill_most_of_their_answer_vouch_for_no_other_query() {
+    for spread in [0.35, 0.7] {
+        let engine = declared(&SimDisk::new(1), IndexKind::Hnsw, Metric::Cosine);
+        add_segment(&engine, 0..ROWS, |id| member(id, 8, spread));
+        // The hash gives low numbers the same noise in all kinds, in another order.
+        let asked =
+            |number| Search::new(VectorInput::Floats(noise(5, 4 * ROWS + number).collect()), 10);
+        for number in QUERIES..QUERIES + 7 {
+            let recall = search(&engine, asked(number)).report.recall.unwrap();
+            assert!(!matches!(recall.grounds, Grounds::Rows(_)), "{spread}: {recall:?}");
+        }
+        check(&engine, &format!("a spread of {spread}"), asked);
+        engine.close();
+    }
+}
+
+#[test]
+fn a_query_between_tight_clusters_does_not_end_in_the_first() {
+    let engine = declared(&SimDisk::new(1), IndexKind::Hnsw, Metric::L2);
+    let row = |id| member(id, 200, 0.1);
+    add_segment(&engine, 0..ROWS, row);
+    let between = |at: i64| {
+        row(59 * at).into_iter().zip(row(4_099 * at % ROWS)).map(|(a, b)| f32::midpoint(a, b))
+    };
+    check(&engine, "midpoints", |number| {
+        Search::new(VectorInput::Floats(between(number).collect()), 10)
+    });
+    engine.close();
 }
 
 #[test]

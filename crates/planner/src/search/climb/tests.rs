@@ -85,7 +85,7 @@ fn a_walk_ends_where_enough_audits_of_its_class_have_found_enough() {
 fn audits_speak_for_easier_classes_and_with_caution_for_the_next_harder_one() {
     let ends = [0.87, 0.62, 0.52].map(|contrast| walk(&rows(500), contrast));
     let rows = Some(Grounds::Rows(500));
-    assert_eq!(ends, [(3, rows), (6, rows), (9, Some(Grounds::Assumed))]);
+    assert_eq!(ends, [(3, rows), (6, rows), (15, Some(Grounds::Assumed))]);
 }
 
 #[test]
@@ -108,6 +108,27 @@ fn searches_for_stored_vectors_speak_only_for_themselves() {
     let ledger = booked(Ledger::default(), 500, &audit(Route::Walk, hit, 0));
     assert_eq!(run(climb(Route::Walk, 10), &ledger, hit).0, [0]);
     assert_eq!(walk(&ledger, 0.25).1, Some(Grounds::Assumed));
+}
+
+#[test]
+fn steep_searches_confirm_flat_ones_and_do_not_stand_in_for_them() {
+    let steep = Standing { first: 0.15, ..standing(0.67) };
+    let with_flat = |count| booked(rows(count), 500, &audit(Route::Walk, steep, 0));
+    assert_eq!(walk(&with_flat(0), 0.67).1, Some(Grounds::Assumed));
+    assert_eq!(walk(&with_flat(12), 0.67).0, 3);
+    let end = |ledger| run(climb(Route::Walk, 10), &ledger, steep).0.len() - 1;
+    assert_eq!([with_flat(500), rows(500)].map(end), [0, 3]);
+}
+
+#[test]
+fn a_walk_without_a_bound_heeds_the_few_audits_of_its_class() {
+    let few = |whole| booked(Ledger::default(), 12, &audit(Route::Walk, standing(0.67), whole));
+    let unbounded = Some(Grounds::Assumed);
+    assert_eq!(walk(&Ledger::default(), 0.67), (9, unbounded));
+    assert_eq!(
+        [3, 12, RUNGS].map(|whole| walk(&few(whole), 0.67)),
+        [(9, unbounded), (12, unbounded), (15, None)]
+    );
 }
 
 #[test]
@@ -146,7 +167,7 @@ fn far_searches_take_one_generous_rung_without_a_bound_and_never_scan() {
     let unbounded = Some(Grounds::Assumed);
     assert_eq!(end(&Ledger::default(), 0.67), (vec![8], unbounded));
     assert_eq!(end(&audited(3), 0.67), (vec![3], Some(Grounds::Rows(200))));
-    assert_eq!(end(&audited(3), 0.25), (vec![3, 8], unbounded));
+    assert_eq!(end(&audited(3), 0.25), (vec![3, 10], unbounded));
     assert_eq!(end(&audited(RUNGS), 0.67), (vec![8, RUNGS - 1], unbounded));
 }
 
@@ -176,6 +197,7 @@ fn classes_and_rungs_stay_as_they_are() {
     let classes = sorter.classes(&Standing { passing_links: Some(0.05), ..standing(0.67) });
     assert_eq!(classes.alone.numbers(), [1, 6, 3, 0, -1, -2, 13]);
     assert_eq!(Class::from_numbers([1, 6, 3, 3, -1, -2, 20]), classes.led);
+    assert_eq!(sorter.classes(&Standing { first: 0.15, ..standing(0.67) }).alone.numbers()[3], 4);
     let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own];
     assert_eq!(routes.map(|route| ladder.by(route).effort(3)), [170, 566, 15, 283]);
 }
