@@ -5444,6 +5444,10 @@ export type vicinal_v1_TrialFigures = {
   bytes?: string | undefined;
   /** The index of the largest segment, such as `HNSW m=16 ef_construction=128`. */
   index?: string | undefined;
+  /** The same for a recall below 0.5. */
+  lostShare?: number | undefined;
+  /** The share of a segment's answers whose recall is below 0.8. Not set by older servers. */
+  poorShare?: number | undefined;
   /** Microseconds per query to search the trial's segments one after another on one thread. */
   queryUs?: number | undefined;
   /** The fraction of the true neighbours that it found. */

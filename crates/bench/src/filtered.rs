@@ -3,13 +3,13 @@
 mod plot;
 
 use crate::load::{Load, Pacing, Queries, Tally, connect, drive};
-use crate::recalls::BadAnswers;
 use crate::truth::{Question, Truth};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_client::{Collection, Filter};
+use vicinal_planner::BadAnswers;
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::EffortArgs;

@@ -24,7 +24,6 @@ mod latency;
 mod made;
 mod nodes;
 mod position;
-mod recalls;
 mod truth;
 
 pub use ann::{Dataset, Figure, HeldBytes, Measurement, Searcher, Segment, stored};
@@ -32,4 +31,4 @@ pub use command::{Args, EXAMPLES, run};
 pub use curve::{Curve, Point, Workload};
 pub use latency::{Latencies, Percentiles};
 pub use profile::Sample;
-pub use recalls::{BadAnswers, Recalls};
+pub use vicinal_planner::{BadAnswers, Recalls};

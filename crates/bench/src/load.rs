@@ -9,7 +9,6 @@ mod queries;
 mod scenario;
 
 use crate::latency::{Latencies, Percentiles};
-use crate::recalls::{BadAnswers, Recalls};
 use idle::Idle;
 pub(super) use idle::allow_connections;
 use observers::Observers;
@@ -26,6 +25,7 @@ use tokio::task::JoinSet;
 use vicinal_client::proto::ReadOptions;
 use vicinal_client::{ClientBuilder, Code, Collection, Effort, Filter, Retry};
 use vicinal_files::{Matrix, Role, VectorFile};
+use vicinal_planner::{BadAnswers, Recalls};
 use vicinal_terminal::connection::{Connection, Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::{EffortArgs, ReplicaArgs};

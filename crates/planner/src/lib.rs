@@ -41,6 +41,7 @@ mod merge;
 mod placement;
 mod postings;
 mod pruning;
+mod recalls;
 mod search;
 mod sizing;
 mod target;
@@ -69,6 +70,7 @@ pub use merge::{
 pub use placement::{Health, NodeFacts, Placement, ShardFacts, Wish, catalogue_voters};
 pub use postings::PostingsWay;
 pub use pruning::{Misses, Pruned, Pruning, PruningCurve, QueryList};
+pub use recalls::{BadAnswers, Recalls};
 pub use search::calibration::Calibration;
 pub use search::class::{Class, Group, Lead, Rivalry, Route, Sorter};
 pub use search::climb::{Climb, Climber, Need, Step};

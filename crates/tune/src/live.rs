@@ -6,6 +6,7 @@ use serde_json::json;
 use std::time::Duration;
 use vicinal_client::Collection;
 use vicinal_client::proto::{Trial, TrialFigures, TrialState};
+use vicinal_planner::BadAnswers;
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
@@ -94,14 +95,16 @@ fn show(args: &Args, trial: &Trial) -> Result<(), Failure> {
         ("", Align::Left),
         ("index", Align::Left),
         ("recall", Align::Right),
+        (BadAnswers::HEADER, Align::Right),
         ("µs/query", Align::Right),
         ("bytes", Align::Right),
     ];
     let mut grid = Grid::new(&columns);
     for (name, figures) in [("live", &trial.live), ("tried", &trial.tried)] {
-        if let Some(TrialFigures { index, recall, query_us, bytes }) = figures {
+        if let Some(figures @ TrialFigures { index, recall, query_us, bytes, .. }) = figures {
             let recall = format!("{recall:.3}");
-            let cells = [name.to_owned(), index.clone(), recall, format!("{query_us:.1}")];
+            let bad = bad_answers(figures).map_or_else(String::new, BadAnswers::cell);
+            let cells = [name.to_owned(), index.clone(), recall, bad, format!("{query_us:.1}")];
             grid.row(cells.into_iter().chain([output::bytes(*bytes)]));
         }
     }
@@ -117,6 +120,10 @@ fn show(args: &Args, trial: &Trial) -> Result<(), Failure> {
         ))?;
     }
     output::line(verdict(trial))
+}
+
+fn bad_answers(figures: &TrialFigures) -> Option<BadAnswers> {
+    Some(BadAnswers { below_0_8: figures.poor_share?, below_0_5: figures.lost_share? })
 }
 
 fn verdict(trial: &Trial) -> String {
@@ -140,6 +147,7 @@ fn as_json(trial: &Trial) -> serde_json::Value {
             json!({
                 "index": figures.index,
                 "recall": figures.recall,
+                "bad_answers": bad_answers(figures),
                 "query_us": figures.query_us,
                 "bytes": figures.bytes,
             })

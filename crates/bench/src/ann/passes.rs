@@ -2,10 +2,10 @@
 
 use super::data::Dataset;
 use crate::hits;
-use crate::recalls::{BadAnswers, Recalls};
 use rayon::prelude::*;
 use std::time::Duration;
 use vicinal_index::{Found, Index, KnownRows, Scratch, Search, SearchError, Vectors};
+use vicinal_planner::{BadAnswers, Recalls};
 use vicinal_terminal::failure::Failure;
 use vicinal_types::{Bitmap, Cancel, Clock as _, SystemClock};
 

@@ -3,12 +3,11 @@
 
 use super::passes::{Searcher, Segment};
 use super::report::Line;
-use crate::recalls::BadAnswers;
 use vicinal_index::{
     Calibration, Index, IndexParams, Progress, Scratch, SearchError, Vectors, calibrate, recall_of,
     truths,
 };
-use vicinal_planner::{EffortUnit, Learned, SearchPlan};
+use vicinal_planner::{BadAnswers, EffortUnit, Learned, SearchPlan};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_types::{Among, Cancel, RecallCurve};

@@ -1,8 +1,8 @@
 //! Prints measurements as lines of JSON and as tables.
 
 use crate::curve::{Curve, fastest};
-use crate::recalls::BadAnswers;
 use serde::Serialize;
+use vicinal_planner::BadAnswers;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 

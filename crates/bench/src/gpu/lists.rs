@@ -1,7 +1,6 @@
 //! Times IVF searches on a device, and checks them against CPU searches of the same lists.
 
 use super::{Args, Scale, Size, failed, float, kind};
-use crate::recalls::{BadAnswers, Recalls};
 use bytes::Bytes;
 use rayon::prelude::*;
 use serde_json::{Value, json};
@@ -11,6 +10,7 @@ use vicinal_index::{
     Accelerator, Batch, Index, IndexParams, IndexWork, Ivf, Neighbor, Progress, Scratch, Search,
     TopK, Vectors, settle,
 };
+use vicinal_planner::{BadAnswers, Recalls};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_types::{

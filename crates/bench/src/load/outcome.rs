@@ -2,11 +2,11 @@
 
 use super::{Latencies, Percentiles};
 use crate::hits;
-use crate::recalls::Recalls;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vicinal_client::{Code, Found, Hits, Ids, Nearer};
 use vicinal_files::Matrix;
+use vicinal_planner::Recalls;
 use vicinal_terminal::failure::Failure;
 
 /// The results of one client.

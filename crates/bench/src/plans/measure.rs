@@ -3,11 +3,11 @@
 use super::Args;
 use super::filters::{Dice, Filters, Model};
 use crate::load::Queries;
-use crate::recalls::{BadAnswers, Recalls};
 use crate::truth::{Question, Truth};
 use serde::Serialize;
 use vicinal_client::proto::{PlanCandidate, PlanWay, SegmentPlan};
 use vicinal_client::{Collection, Explain, Filter, Rows};
+use vicinal_planner::{BadAnswers, Recalls};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 

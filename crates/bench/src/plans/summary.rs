@@ -2,7 +2,7 @@
 
 use super::measure::{Line, Way};
 use super::statistics::{quantile, rank_correlation};
-use crate::recalls::BadAnswers;
+use vicinal_planner::BadAnswers;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 

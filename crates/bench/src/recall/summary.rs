@@ -1,7 +1,7 @@
 //! Summarizes all cells.
 
 use super::cells::Cell;
-use crate::recalls::BadAnswers;
+use vicinal_planner::BadAnswers;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 

@@ -14,7 +14,7 @@ use replay::{Queries, Replay};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use vicinal_index::Progress;
-use vicinal_planner::{Figures, Wishes};
+use vicinal_planner::{BadAnswers, Figures, Wishes};
 use vicinal_segment::{SealedView, SegmentView};
 use vicinal_shard::{Shadow, Shard, params_of};
 use vicinal_types::{
@@ -99,6 +99,8 @@ pub struct TrialFigures {
     pub index: String,
     /// The part of the true neighbours found.
     pub recall: f32,
+    /// The shares of a segment's answers that lack many of them.
+    pub bad_answers: BadAnswers,
     /// Time for one query to search the trial's segments in sequence.
     pub query_us: f64,
     /// Bytes of indexes and vectors.

@@ -2,13 +2,16 @@
 
 import { call, hasCode, target } from "../lib/api.js";
 import { vectorNames } from "../lib/catalogue.js";
-import { bytes, count, counted, micros } from "../lib/format.js";
+import { bytes, count, counted, micros, percent } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { html, useEffect, useState } from "../lib/view.js";
 import { Act, badge, Card, Choice, Field, shown, table } from "../parts/basics.js";
 import { ask } from "../parts/dialog.js";
 
 const KINDS = ["AUTO", "HNSW", "IVF_FLAT", "IVF_SQ8", "IVF_PQ", "IVF_RABITQ", "SCANN", "FLAT"];
+
+/** @param {number | undefined} value An older node gives none. */
+const share = (value) => (value === undefined ? "–" : percent(value));
 
 /** @type {Record<Wire.TrialState, [string, string, string]>} */
 const STATES = {
@@ -48,10 +51,10 @@ async function lastTrial(place, signal) {
 function outcome({ state, failure, column, live, tried, ...trial }) {
   const [label, tone, meaning] = STATES[state];
   /** @param {string} name @param {Wire.TrialFigures} figures */
-  const row = (name, figures) => [name, figures.index, figures.recall.toFixed(3), micros(figures.queryUs), bytes(figures.bytes)];
+  const row = (name, figures) => [name, figures.index, figures.recall.toFixed(3), share(figures.poorShare), share(figures.lostShare), micros(figures.queryUs), bytes(figures.bytes)];
   return html`<p class="line">${badge(label, tone)}<span>Column ${column}. ${failure || meaning}</span></p>
     ${state === "TRIAL_STATE_BUILDING" && html`<progress aria-label="Build" max=${trial.segments || 1} value=${trial.builtSegments + trial.progress}></progress>`}
-    ${live && tried && html`${table("Trial", ["Side", "Index", "#Recall", "#Time of a query", "#Size"], [row("Live", live), row("Tried", tried)])}
+    ${live && tried && html`${table("Trial", ["Side", "Index", "#Recall", "#Answers below 0.8", "#Below 0.5", "#Time of a query", "#Size"], [row("Live", live), row("Tried", tried)])}
       <small>On ${counted(trial.rows, "row")}, with ${count(trial.recordedQueries)} users' queries and ${count(trial.madeQueries)} made from rows.</small>`}`;
 }
 

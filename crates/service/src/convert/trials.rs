@@ -44,6 +44,13 @@ pub(crate) fn trial_out(trial: &Trial) -> v1::Trial {
 }
 
 fn figures_out(figures: TrialFigures) -> v1::TrialFigures {
-    let TrialFigures { index, recall, query_us, bytes } = figures;
-    v1::TrialFigures { index, recall, query_us, bytes }
+    let TrialFigures { index, recall, bad_answers, query_us, bytes } = figures;
+    v1::TrialFigures {
+        index,
+        recall,
+        query_us,
+        bytes,
+        poor_share: Some(bad_answers.below_0_8),
+        lost_share: Some(bad_answers.below_0_5),
+    }
 }

@@ -71,6 +71,9 @@ fn the_best_index_is_tried_beside_the_live_one_and_replaces_it() {
         "{trial}"
     );
     assert!(trial["tried"]["recall"].as_f64().expect("a number") >= 0.9, "{trial}");
+    // Answers that miss three of ten rows or more cannot be many at this mean.
+    let poor = trial["tried"]["bad_answers"]["below_0_8"].as_f64().expect("a number");
+    assert!(poor * 0.3 <= 0.1, "{trial}");
     assert_eq!(index(), name);
     assert_eq!(&json(&["tune", "-c", "points", "--last"])[0], trial);
     let cancelled = server.run(&["tune", "-c", "points", "--cancel"]);

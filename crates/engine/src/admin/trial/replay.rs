@@ -6,7 +6,7 @@ use rayon::prelude::*;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_index::{Found, Index, Progress, Scratch, Search, SearchError, Vectors, mirrored};
-use vicinal_planner::EffortUnit;
+use vicinal_planner::{EffortUnit, Recalls};
 use vicinal_segment::{BuiltIndex, CompiledFilter, SealedView};
 use vicinal_shard::{Shadow, Shard, params_of};
 use vicinal_types::{
@@ -128,10 +128,17 @@ struct Side<'a> {
 type Asked<'a> = (&'a [Vec<u8>], &'a [(f32, usize)]);
 
 /// The result of one way for some queries: the recall and the total time.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Outcome {
-    recall: f64,
+    recalls: Recalls,
     time: Duration,
+}
+
+/// A side at the effort that some queries need, and what they find there.
+struct Way<'a> {
+    side: &'a Side<'a>,
+    effort: usize,
+    recalls: Recalls,
 }
 
 impl Replay<'_> {
@@ -152,6 +159,8 @@ impl Replay<'_> {
                     sum.index = of.index;
                 }
                 sum.recall += of.recall / segments.len() as f32;
+                sum.bad_answers.below_0_8 += of.bad_answers.below_0_8 / segments.len() as f64;
+                sum.bad_answers.below_0_5 += of.bad_answers.below_0_5 / segments.len() as f64;
                 sum.query_us += of.query_us;
                 sum.bytes += of.bytes;
             }
@@ -169,7 +178,7 @@ impl Replay<'_> {
         let scanned = flat(vectors, self.pool);
         let refs = built.map(|built| built.map(BuiltIndex::index));
         let indexes = [0, 1].map(|at| refs[at].as_deref().unwrap_or(&scanned));
-        let mut sums = [(0.0, 0.0); 2];
+        let mut sums = [Outcome::default(); 2];
         for group in &self.queries.groups {
             let passing = match &group.filter {
                 Some(filter) => Some(filter.passing_of_sealed(segment, self.cancel)?.0),
@@ -178,19 +187,21 @@ impl Replay<'_> {
             let allowed = passing.as_deref().or(segment.live.as_deref());
             let side = |index| Side { index, vectors, allowed };
             let outcomes = self.of_group(group, &indexes.map(side), &side(&scanned))?;
-            for ((recall, seconds), outcome) in sums.iter_mut().zip(outcomes) {
-                *recall += outcome.recall * group.vectors.len() as f64;
-                *seconds += outcome.time.as_secs_f64();
+            for (sum, outcome) in sums.iter_mut().zip(outcomes) {
+                sum.recalls.join(outcome.recalls);
+                sum.time += outcome.time;
             }
         }
         let count = self.queries.count().max(1) as f64;
         Ok([0, 1].map(|at| {
             #[expect(clippy::cast_possible_truncation, reason = "a recall is between 0 and 1")]
-            let recall = (sums[at].0 / count) as f32;
+            let recall =
+                if self.queries.count() == 0 { 0.0 } else { sums[at].recalls.mean() as f32 };
             TrialFigures {
                 index: params_of(built[at]).to_string(),
                 recall,
-                query_us: sums[at].1 * 1e6 / count,
+                bad_answers: sums[at].recalls.bad_answers(),
+                query_us: sums[at].time.as_secs_f64() * 1e6 / count,
                 bytes: (indexes[at].bytes() + vectors.bytes().len()) as u64,
             }
         }))
@@ -205,16 +216,17 @@ impl Replay<'_> {
         scanned: &Side<'_>,
     ) -> Result<[Outcome; 2]> {
         let queries = &group.vectors;
+        let exact = Recalls::from_iter(queries.iter().map(|_| 1.0));
         if scanned.allowed.is_some_and(|allowed| allowed.count() == 0) {
-            return Ok([Outcome { recall: 1.0, time: Duration::ZERO }; 2]);
+            return Ok([Outcome { recalls: exact, time: Duration::ZERO }; 2]);
         }
         let truth = self.truth(scanned, queries)?;
         let mut ways = Vec::new();
         for side in sides {
-            ways.push((side, self.effort_for(side, (queries, &truth))?));
+            ways.push(self.effort_for(side, (queries, &truth))?);
         }
         if group.filter.is_some() {
-            ways.push((scanned, (self.queries.k, 1.0)));
+            ways.push(Way { side: scanned, effort: self.queries.k, recalls: exact });
         }
         let outcomes = self.passes(queries, &ways)?;
         let scan = outcomes.get(2).copied();
@@ -225,20 +237,16 @@ impl Replay<'_> {
     }
 
     /// Times the ways in turns, one pass at a time.
-    fn passes(
-        &self,
-        queries: &[Vec<u8>],
-        ways: &[(&Side<'_>, (usize, f64))],
-    ) -> Result<Vec<Outcome>> {
-        let outcome = |(_, (_, recall)): &_| Outcome { recall: *recall, time: Duration::MAX };
+    fn passes(&self, queries: &[Vec<u8>], ways: &[Way<'_>]) -> Result<Vec<Outcome>> {
+        let outcome = |way: &Way<'_>| Outcome { recalls: way.recalls, time: Duration::MAX };
         let mut outcomes: Vec<_> = ways.iter().map(outcome).collect();
         let mut spent = Duration::ZERO;
         for round in 0..ROUNDS[1] {
             if round >= ROUNDS[0] && spent >= ROUNDS_TIME {
                 break;
             }
-            for (outcome, (side, (effort, _))) in outcomes.iter_mut().zip(ways) {
-                let time = self.pass(side, queries, *effort)?;
+            for (outcome, way) in outcomes.iter_mut().zip(ways) {
+                let time = self.pass(way.side, queries, way.effort)?;
                 outcome.time = outcome.time.min(time);
                 spent += time;
             }
@@ -256,11 +264,11 @@ impl Replay<'_> {
     }
 
     /// The smallest effort that reaches the target recall, or else the largest, with its recall.
-    fn effort_for(&self, side: &Side<'_>, asked: Asked<'_>) -> Result<(usize, f64)> {
-        let mut last = (self.queries.k, 0.0);
+    fn effort_for<'a>(&self, side: &'a Side<'a>, asked: Asked<'_>) -> Result<Way<'a>> {
+        let mut last = Way { side, effort: self.queries.k, recalls: Recalls::default() };
         for effort in self.efforts(&side.index.params()) {
-            last = (effort, self.recall(side, asked, effort)?);
-            if last.1 >= self.min_recall {
+            last = Way { side, effort, recalls: self.recalls(side, asked, effort)? };
+            if last.recalls.mean() >= self.min_recall {
                 break;
             }
         }
@@ -282,7 +290,7 @@ impl Replay<'_> {
         }
     }
 
-    fn recall(&self, side: &Side<'_>, asked: Asked<'_>, effort: usize) -> Result<f64> {
+    fn recalls(&self, side: &Side<'_>, asked: Asked<'_>, effort: usize) -> Result<Recalls> {
         let queries = asked.0.par_iter().zip(asked.1);
         let recalls = queries.map_init(Scratch::default, |scratch, (query, &(bound, count))| {
             let found = self.search(side, query, effort, scratch)?.neighbors;
@@ -290,7 +298,7 @@ impl Replay<'_> {
             Ok(right.min(count) as f64 / count.max(1) as f64)
         });
         let recalls: Vec<f64> = recalls.collect::<Result<_>>()?;
-        Ok(recalls.iter().sum::<f64>() / recalls.len().max(1) as f64)
+        Ok(Recalls::from_iter(recalls))
     }
 
     /// The time to run all queries in sequence on this thread.

@@ -33,6 +33,14 @@ impl Recalls {
         self.below_0_5_count += u64::from(recall < 0.5);
     }
 
+    /// Counts other answers too.
+    pub fn join(&mut self, other: Self) {
+        self.count += other.count;
+        self.sum += other.sum;
+        self.below_0_8_count += other.below_0_8_count;
+        self.below_0_5_count += other.below_0_5_count;
+    }
+
     /// Returns the mean. It is 1 without answers, since nothing was missed.
     pub fn mean(&self) -> f64 {
         if self.count == 0 { 1.0 } else { self.sum / self.count as f64 }
@@ -60,15 +68,15 @@ impl FromIterator<f64> for Recalls {
 
 impl BadAnswers {
     /// The name of their column in a table.
-    pub(crate) const HEADER: &str = "% <0.8/<0.5";
+    pub const HEADER: &str = "% <0.8/<0.5";
 
     /// Returns both shares in percent, for that column.
-    pub(crate) fn cell(self) -> String {
+    pub fn cell(self) -> String {
         format!("{:.1}/{:.1}", 100.0 * self.below_0_8, 100.0 * self.below_0_5)
     }
 
     /// Returns the shares among all answers of some groups of equal size.
-    pub(crate) fn mean(groups: &[Self]) -> Self {
+    pub fn mean(groups: &[Self]) -> Self {
         let count = groups.len().max(1) as f64;
         Self {
             below_0_8: groups.iter().map(|group| group.below_0_8).sum::<f64>() / count,
@@ -94,8 +102,8 @@ mod tests {
 
     #[test]
     fn an_answer_at_a_limit_is_not_below_it() {
-        let recalls: Recalls =
-            [8, 7, 5, 4].into_iter().map(|hits| f64::from(hits) / 10.0).collect();
+        let mut recalls = Recalls::from_iter([0.8, 0.7]);
+        recalls.join(Recalls::from_iter([0.5, 0.4]));
         let bad = recalls.bad_answers();
         assert!((recalls.mean() - 0.6).abs() < 1e-9);
         assert_eq!(bad.cell(), "75.0/25.0");
