@@ -12,7 +12,7 @@ use vicinal_planner::{Climb, Climber, Need, Recall, Rivalry, Step};
 use vicinal_types::Result;
 
 /// How a climb has ended, for EXPLAIN.
-const BLIND: &str = "no bound: too few searches like this one were checked yet; it took four times the effort that stored rows need";
+const BLIND: &str = "no bound: too few searches like this one were checked yet; it took at least four times the effort that stored rows need";
 const HOPELESS: &str = "no bound: checked searches like this one have missed too much even at the highest effort; an exact search reads all rows";
 
 /// The largest of the segments that climb.
