@@ -23,11 +23,11 @@ compiling() {
     fi
 }
 
-# benches/builds.sh measures these minutes.
+# benches/builds.sh measures these minutes. A tenth is added, since such machines differ.
 case ${1:-} in
-    demo) echo "$(compiling '*/vicinal' 21) The demo then runs for less than a minute." ;;
+    demo) echo "$(compiling '*/vicinal' 19) The demo then runs for less than a minute." ;;
     check) [[ -d $target/python ]] || echo 'The first check installs its tools, which takes about five minutes.' ;;
-    test) echo "$(compiling 'debug/deps/e2e-*' 53) All tests then run for $(minutes 46)." ;;
-    build) echo "$(compiling release/vicinal 62)" ;;
+    test) echo "$(compiling 'debug/deps/e2e-*' 48) All tests then run for $(minutes 44)." ;;
+    build) echo "$(compiling release/vicinal 50)" ;;
     *) echo 'name demo, check, test or build' >&2; exit 2 ;;
 esac
