@@ -152,6 +152,11 @@ impl Client {
     {
         let answer = self.call_at(aim.0.as_ref(), message, send).await?;
         self.advance_session(positions(&answer));
+        if matches!(aim.0, Some(Target { work: Work::Write { .. }, .. }))
+            && let Some(writes) = &mut self.session().writes
+        {
+            writes.extend_from_slice(positions(&answer));
+        }
         Ok(answer)
     }
 }

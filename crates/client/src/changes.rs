@@ -42,6 +42,8 @@ pub struct ChangePage {
     pub declaration: Option<CollectionSpec>,
     /// Earlier rows have their defaults in these, even if a dropped column had the same name.
     pub added_columns: Vec<String>,
+    /// The server's time when it began to read the page, in microseconds since 1970-01-01 UTC.
+    pub time_us: i64,
 }
 
 /// What one write did, or a part of that.
@@ -126,6 +128,7 @@ impl Feed {
             is_caught_up: page.is_caught_up,
             declaration: page.declaration.and_then(|head| head.spec).map(CollectionSpec::whole),
             added_columns: page.added_columns,
+            time_us: page.time_us,
         })
     }
 }

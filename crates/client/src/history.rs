@@ -47,6 +47,16 @@ pub struct Undo {
 }
 
 impl Client {
+    /// Begins to record the inserts, upserts, updates and deletes of this client and its clones.
+    pub fn record_writes(&self) {
+        self.session().writes = Some(Vec::new());
+    }
+
+    /// Ends the record, and returns the positions of the acknowledged writes, for [`Collection::undo`].
+    pub fn take_recorded_writes(&self) -> Vec<proto::Position> {
+        self.session().writes.take().unwrap_or_default()
+    }
+
     /// Returns the reach, the drops and the large writes of one name, or of all that the caller manages.
     ///
     /// # Errors
@@ -208,6 +218,7 @@ impl Undo {
     ///
     /// # Errors
     /// `INVALID_ARGUMENT` for writes out of reach. After other failures, a second run does the rest.
+    /// That one needs [`Moment::At`], since a span may have moved past the slip.
     pub async fn send(self) -> Result<proto::UndoResponse> {
         let stub = self.client.live_link().await?.history();
         let answer = self.client.answer(stub.undo(self.client.unhurried(self.message)).await)?;

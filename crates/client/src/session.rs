@@ -13,6 +13,8 @@ pub(crate) struct Session {
     indexes: BTreeMap<u64, u64>,
     /// There were more shards than a request should carry, and some are not noted.
     is_incomplete: bool,
+    /// The position of every write, while they are recorded.
+    pub(crate) writes: Option<Vec<proto::Position>>,
 }
 
 impl Session {

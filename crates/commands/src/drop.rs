@@ -63,10 +63,8 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         output::note(format_args!("dropped {what}"));
         if args.erase {
             let (erased, flags) = match args.column {
-                Some(_) => (output::spinning("erasing", collection.erase()).await, "-y"),
-                None => {
-                    (output::spinning("erasing", collection.erase_dropped()).await, "--dropped")
-                }
+                Some(_) => (erase::with_progress(collection.erase()).await, "-y"),
+                None => (erase::with_progress(collection.erase_dropped()).await, "--dropped"),
             };
             let again = args.target.command("erase", flags);
             let failed = |error| Failure::new(format!("not erased: {error}; to go on: {again}"));

@@ -2,11 +2,15 @@
 
 use crate::confirmation::confirmed;
 use serde_json::json;
+use std::time::Duration;
 use vicinal_client::proto::EraseResponse;
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Form};
 use vicinal_terminal::tenant::KeyArgs;
+
+/// An erasure that takes longer says what it may be waiting for.
+const SILENCE_MAX: Duration = Duration::from_secs(15);
 
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
@@ -45,7 +49,10 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let collection = args.target.connect().await?;
         let (name, tenant) = (collection.name(), args.key.ask(&collection).await?);
         let what = match &tenant {
-            Some(tenant) => format!("the past of tenant {} and all drops", tenant.key),
+            Some(tenant) => format!(
+                "the deleted rows of tenant {}, the past of its whole shard up to them, and all drops",
+                tenant.key
+            ),
             None if args.dropped => "the drops".to_owned(),
             None => "the deleted rows, the past and the drops".to_owned(),
         };
@@ -54,12 +61,24 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             return Ok(());
         }
         let erased = match tenant {
-            Some(tenant) => output::spinning("erasing", collection.erase_tenant(tenant.key)).await,
-            None if args.dropped => output::spinning("erasing", collection.erase_dropped()).await,
-            None => output::spinning("erasing", collection.erase()).await,
+            Some(tenant) => with_progress(collection.erase_tenant(tenant.key)).await,
+            None if args.dropped => with_progress(collection.erase_dropped()).await,
+            None => with_progress(collection.erase()).await,
         };
         print(&erased?, args.json.into())
     })
+}
+
+pub(crate) async fn with_progress<T>(erasure: impl Future<Output = T>) -> T {
+    let mut erasure = std::pin::pin!(erasure);
+    let first = tokio::time::timeout(SILENCE_MAX, &mut erasure);
+    if let Ok(outcome) = output::spinning("erasing", first).await {
+        return outcome;
+    }
+    output::note(
+        "still erasing: segments are written anew, and an open export of the old ones is awaited for up to ten minutes",
+    );
+    output::spinning("erasing", erasure).await
 }
 
 pub(crate) fn print(erased: &EraseResponse, form: Form) -> Result<(), Failure> {

@@ -8,7 +8,9 @@
 mod comparison;
 mod declaration;
 mod follower;
+mod keeping;
 mod metrics;
+mod sight;
 mod site;
 mod state;
 mod survey;
@@ -69,7 +71,7 @@ pub struct Args {
     #[arg(long, conflicts_with = "snapshot")]
     repair: bool,
 
-    /// Also take over collections that have rows of their own. Those rows go.
+    /// Also take over collections that have rows of their own. A standby keeps those in a clone.
     #[arg(long)]
     overwrite: bool,
 

@@ -1,18 +1,20 @@
 //! `vicinal undo`.
 
+use crate::confirmation::confirmed;
 use serde_json::json;
+use std::io::IsTerminal as _;
 use std::time::Duration;
 use vicinal_client::proto::{Copies, Position, UndoResponse};
-use vicinal_client::{Collection, Moment, Reason, Value};
+use vicinal_client::{Collection, Moment, Reason, Undo, Value, embedding};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::FilterArgs;
 use vicinal_terminal::flags::{parse_moment, parse_position, session_text};
-use vicinal_terminal::output;
 use vicinal_terminal::tenant::KeyArgs;
+use vicinal_terminal::{output, way_back};
 
-/// So many positions make a command of about three lines.
-const POSITIONS_SHOWN_MAX: usize = 24;
+/// The earliest moment that a server takes, in 1973.
+const MOMENT_MIN_US: i64 = 100_000_000_000_000;
 
 /// How long a finished write waits to hear whether there is a past.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -24,7 +26,8 @@ Examples:
   vicinal undo -c docs --since 20min --dry-run
   vicinal undo -c docs --since '2027-01-05 10:30' --key acme --filter 'year < 2020'
 
-An undo is not atomic. If it is interrupted, run it again.";
+An undo is not atomic. If it is interrupted, run it again, with the time that it has printed in
+place of a span. On a terminal, --since shows the counts and asks first.";
 
 /// The arguments of `vicinal undo`.
 #[derive(Debug, clap::Args)]
@@ -51,6 +54,10 @@ pub struct Args {
     #[arg(long)]
     dry_run: bool,
 
+    /// Do not ask for confirmation.
+    #[arg(long, short = 'y')]
+    yes: bool,
+
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -58,40 +65,102 @@ pub struct Args {
 
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
-    let done = block_on(async {
+    block_on(async {
         let collection = args.target.connect().await?;
-        let since = args.since.map(|moment| collection.undo_since(moment));
-        let mut undo = since.unwrap_or_else(|| collection.undo(&args.write));
-        if let Some(filter) = args.filter.filter()? {
-            undo = undo.filter(filter);
+        let filter = args.filter.filter()?;
+        let key = args.key.ask(&collection).await?.map(|tenant| tenant.key);
+        let request = |since: Option<Moment>| {
+            let since = since.map(|moment| collection.undo_since(moment));
+            let undo = since.unwrap_or_else(|| collection.undo(&args.write));
+            let undo = filter.iter().cloned().fold(undo, Undo::filter);
+            key.iter().cloned().fold(undo, Undo::key)
+        };
+        let mut since = args.since;
+        let asks = since.is_some() && !args.yes && is_attended();
+        if args.dry_run || asks || matches!(since, Some(Moment::Ago(_))) {
+            let counted = output::spinning("counting", request(since).dry_run().send()).await?;
+            since = since.map(|moment| fix(moment, counted.began_us));
+            if args.dry_run {
+                return print(&counted, since, args);
+            }
+            if asks && !agrees(&counted, collection.name())? {
+                output::note("nothing was undone");
+                return Ok(());
+            }
         }
-        if let Some(tenant) = args.key.ask(&collection).await? {
-            undo = undo.key(tenant.key);
+        let done = output::spinning("undoing", request(since).send()).await?;
+        print(&done, since, args)?;
+        if done.restored > 0
+            && let Err(error) = name_missing_vectors(&args.target, &collection).await
+        {
+            output::note(format_args!(
+                "warning: the rows may lack the vectors of a model: {error}"
+            ));
         }
-        let (what, undo) =
-            if args.dry_run { ("counting", undo.dry_run()) } else { ("undoing", undo) };
-        Ok(output::spinning(what, undo.send()).await?)
-    })?;
+        if !args.json && done.restored + done.removed > 0 {
+            let advice = way_back::short(&args.target, &done.positions, done.began_us);
+            advice.into_iter().for_each(output::note);
+        }
+        Ok(())
+    })
+}
+
+/// Whether somebody sees a question, and can answer it.
+fn is_attended() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+/// Turns a span into a time, and says so. By a second run, the span may have moved past the slip, and
+/// would take back the first run.
+fn fix(moment: Moment, now_us: i64) -> Moment {
+    let Moment::Ago(span) = moment else { return moment };
+    let span_us = i64::try_from(span.as_micros()).unwrap_or(i64::MAX);
+    let since_us = now_us.saturating_sub(span_us).max(MOMENT_MIN_US);
+    let time = output::text(&Value::Timestamp(since_us));
+    output::note(format_args!("to repeat this undo, give --since {time}"));
+    Moment::At(since_us)
+}
+
+fn agrees(counted: &UndoResponse, name: &str) -> Result<bool, Failure> {
+    let [old, new] = [counted.restored, counted.removed].map(output::count);
+    let action = format!("restore {old} rows of `{name}`, and remove {new}");
+    Ok(counted.restored + counted.removed == 0 || confirmed(&action, name)?)
+}
+
+fn print(done: &UndoResponse, since: Option<Moment>, args: &Args) -> Result<(), Failure> {
     let UndoResponse { restored, removed, skipped, positions, began_us, .. } = done;
     if args.json {
+        let since_us = if let Some(Moment::At(micros)) = since { Some(micros) } else { None };
         return output::json(&json!({
             "restored": restored, "removed": removed, "skipped": skipped, "dry_run": args.dry_run,
-            "session": session_text(&positions), "began_us": began_us,
+            "session": session_text(positions), "began_us": began_us, "since_us": since_us,
         }));
     }
-    let [old, new, later] = [restored, removed, skipped].map(output::count);
+    let [old, new, later] = [*restored, *removed, *skipped].map(output::count);
     let would = if args.dry_run { "would be " } else { "" };
     output::note(format_args!(
         "{old} rows {would}restored, {new} removed, {later} skipped as changed since"
     ));
-    if positions.len() <= POSITIONS_SHOWN_MAX {
-        if restored + removed > 0 {
-            print_command(&args.target, &positions);
+    Ok(())
+}
+
+/// An undo calls no model, so rows that are older than a column come back without its vectors.
+async fn name_missing_vectors(target: &Target, collection: &Collection) -> Result<(), Failure> {
+    let described = collection.describe().await?;
+    for column in described.spec.unwrap_or_default().vectors {
+        let name = &column.name;
+        if !column.nullable || embedding(&described.embeddings, name).is_none() {
+            continue;
         }
-    } else {
-        let since = format!("--since {}", output::text(&Value::Timestamp(began_us)));
-        let command = args.target.command("undo", &since);
-        output::note(format_args!("to take it back, with all other writes since: {command}"));
+        let rows = collection.count_where(format!("`{name}` is null").as_str()).await?;
+        if rows > 0 {
+            let command =
+                target.command("embed", &format!("--column {}", output::shell_word(name)));
+            output::note(format_args!(
+                "warning: {} rows have no vector in `{name}`; to let searches find them: {command}",
+                output::count(rows)
+            ));
+        }
     }
     Ok(())
 }
@@ -105,7 +174,7 @@ pub(crate) async fn offer(
     copies: Option<Copies>,
 ) {
     if (rows > 0 || copies.is_some_and(|of| of.pending)) && !keeps_no_past(collection).await {
-        print_command(target, positions);
+        way_back::by_positions(target, positions).into_iter().for_each(output::note);
     }
 }
 
@@ -113,11 +182,4 @@ pub(crate) async fn offer(
 async fn keeps_no_past(collection: &Collection) -> bool {
     let page = tokio::time::timeout(PATIENCE, collection.changes().next_page()).await;
     matches!(page, Ok(Err(failed)) if failed.reason == Reason::HistoryOff)
-}
-
-fn print_command(target: &Target, positions: &[Position]) {
-    if !positions.is_empty() {
-        let command = target.command("undo", &format!("--write {}", session_text(positions)));
-        output::note(format_args!("to take it back: {command}"));
-    }
 }

@@ -1,11 +1,12 @@
 //! The branches that a node keeps: those of drops, and those that a clone or an undo is working with.
+//! It also knows the snapshots that are being written, since an erasure must account for all of these.
 
 use crate::options::EngineOptions;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use vicinal_shard::{Branch, Reversal};
 use vicinal_storage::Disk;
@@ -57,6 +58,12 @@ pub(crate) struct Lease {
     pub(crate) _holds: Vec<Hold>,
 }
 
+/// While it lives, an erasure says that a snapshot of its collection is being written.
+#[derive(Debug)]
+pub struct SnapshotNotice {
+    _family: Arc<CollectionId>,
+}
+
 /// Ranks: leaves.
 pub(crate) struct Branches {
     disk: Arc<dyn Disk>,
@@ -66,6 +73,8 @@ pub(crate) struct Branches {
     dropped: Mutex<Vec<(DroppedShard, Vec<Hold>)>>,
     /// By the names of their staged folders, each with its end.
     leases: Mutex<BTreeMap<String, (Lease, Instant)>>,
+    /// The family of each [`SnapshotNotice`].
+    snapshotted: Mutex<Vec<Weak<CollectionId>>>,
 }
 
 impl Branches {
@@ -84,6 +93,7 @@ impl Branches {
             tiers,
             dropped: Mutex::default(),
             leases: Mutex::default(),
+            snapshotted: Mutex::default(),
         };
         for path in names.iter().map(|name| all.dir.join(name)) {
             let branch = match Branch::open(disk, path.clone()) {
@@ -140,6 +150,21 @@ impl Branches {
             self.dropped.lock().retain(|(of, _)| (of.drop.id, of.group) != (drop, group));
         }
         Ok(())
+    }
+
+    pub(crate) fn announce_snapshot(&self, family: CollectionId) -> SnapshotNotice {
+        let family = Arc::new(family);
+        let mut all = self.snapshotted.lock();
+        if all.len() == all.capacity() {
+            all.retain(|family| family.strong_count() > 0);
+        }
+        all.push(Arc::downgrade(&family));
+        SnapshotNotice { _family: family }
+    }
+
+    /// The families of which a snapshot is being written.
+    pub(crate) fn snapshotted(&self) -> Vec<CollectionId> {
+        self.snapshotted.lock().iter().filter_map(Weak::upgrade).map(|family| *family).collect()
     }
 
     pub(crate) fn lend(&self, folder: String, lease: Lease) {

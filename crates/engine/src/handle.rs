@@ -35,6 +35,8 @@ pub struct CollectionHandle {
     key: Option<TenantKey>,
     /// The columns of texts, if its updates only fill in the vectors of these.
     pub(crate) sources: Vec<ColumnId>,
+    /// Whether its writes also find the rows that have expired.
+    pub(crate) reaches_expired: bool,
 }
 
 impl Deref for CollectionHandle {
@@ -68,6 +70,7 @@ impl Engine {
             part: None,
             key: None,
             sources: Vec::new(),
+            reaches_expired: false,
         }
     }
 }

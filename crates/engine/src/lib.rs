@@ -79,6 +79,7 @@ pub use admin::snapshot::{
 };
 pub use admin::store::{DamagedObject, NodeWarmed, StoreVerification};
 pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
+pub use branches::SnapshotNotice;
 pub use catalogue::{AccessRecords, NotesChange, Secrets, TextChange};
 pub use engine::{Engine, EngineThread};
 pub use handle::CollectionHandle;

@@ -154,7 +154,6 @@ impl CollectionHandle {
         write: &Write,
         request: Option<RequestId>,
     ) -> Result<(Proposal, [u64; 2])> {
-        let only = live.shards.only();
         // In a cluster each leader checks its shard and its own room.
         let cluster = self.engine.cluster();
         let forwarded = cluster.peers.is_in_cluster().then_some(live.info.id);
@@ -162,7 +161,7 @@ impl CollectionHandle {
         // A write may go to a second leader or meet a split, and must not be doubled then.
         let may_repeat = !is_local || live.info.is_splitting();
         let request = request.or_else(|| may_repeat.then(|| cluster.new_request_id()));
-        if let Some(only) = only.filter(|_| is_local) {
+        if let Some(only) = live.shards.only().filter(|_| is_local) {
             live.shards.shard(only)?.check_writable()?;
         }
         let makes_room = matches!(write, Write::Delete(_) | Write::DeleteWhere(_));
@@ -186,12 +185,13 @@ impl CollectionHandle {
         let (write, replaced) =
             (ruled.as_ref().unwrap_or(write), self.replaced(write, rule.as_ref())?);
         let checked = Checked::new(&header, &live.info.spec, (write, key.as_ref()), rule.as_ref())?;
+        let checked = if self.reaches_expired { checked.reaching_expired() } else { checked };
         self.check_texts(&live.info.spec.schema, write)?;
         let (copied_bytes, checked) = (checked.copied_bytes(), checked.filling_from(&self.sources));
         let schema = &live.info.spec.schema;
         let checked =
             checked.on_terms(schema, &self.terms)?.replacing(&header, schema, replaced.as_ref())?;
-        let commands = match only {
+        let commands = match live.shards.only() {
             Some(only) => Commands::One(only.group, checked.encode(&header, schema)?),
             None => {
                 let check =

@@ -207,7 +207,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         if args.append {
             options.numbering = Some(row_rule::appending(&client, &args.target).await?);
         }
-        let loaded = load(&client, &args.target.collection, source, &options).await?;
+        let loaded = load::load_undoably(&client, &args.target, source, &options).await?;
         print(&loaded, client.session_positions().as_deref().map(session_text), args)
     })
 }

@@ -53,7 +53,7 @@ pub(crate) use explain::explanation_out;
 pub use filter::filter_in;
 pub(crate) use history::{
     FEED_PAGE_BYTES_MAX, changes_in, changes_out, drop_out, history_out, micros_out, moment_in,
-    undo_in, verified_replica_out,
+    row_filter_out, undo_in, verified_replica_out,
 };
 pub(crate) use hits::{found_out, part_hits_in, recall_in, recall_out};
 pub(crate) use inquiry::{Found, Inquiry};

@@ -13,6 +13,7 @@
 //! much instead.
 //!
 //! The past and the drops count as free. They go in time, because they leave four reserves really free.
+//! Only a small past stays for as long as writes are taken.
 //!
 //! The remaining space is for the log. While the log cannot be written, every write waits.
 
@@ -33,6 +34,9 @@ const PAST_RESERVES: u64 = 4;
 
 /// It also leaves one in so many of the bytes that would be free without it, for other users of the disk.
 const PAST_FREE_ONE_IN: u64 = 10;
+
+/// A past of one in so many bytes of the reserve is small: writes can overrun the reserve by as much.
+const SMALL_PAST_ONE_IN: u64 = 16;
 
 /// The room on a disk.
 pub struct DiskRoom {
@@ -151,16 +155,30 @@ impl DiskRoom {
 
     /// Whether so many bytes can be written at once, and could stay if the older past went.
     pub fn has_room_for_past(&self, bytes: u64) -> bool {
-        self.keeps_past()
-            && self.really_free().saturating_sub(bytes)
-                >= self.needed().saturating_add(self.reserve)
+        self.keeps_past() && (self.is_roomy(bytes) || bytes < self.small_past())
+    }
+
+    /// The most that the past may take, if the disk has room only for a small one.
+    pub fn small_room(&self) -> Option<u64> {
+        (self.keeps_past() && !self.is_roomy(0)).then(|| self.small_past())
+    }
+
+    fn is_roomy(&self, bytes: u64) -> bool {
+        self.really_free().saturating_sub(bytes) >= self.needed().saturating_add(self.reserve)
             && self.available().saturating_sub(bytes) >= self.left_by_past()
+    }
+
+    fn small_past(&self) -> u64 {
+        let taken = self.needed().saturating_add(self.promised.load(Ordering::Relaxed));
+        self.really_free().saturating_sub(taken).min(self.reserve / SMALL_PAST_ONE_IN)
     }
 
     /// The bytes that the past has to give back.
     pub fn past_excess(&self) -> u64 {
         let promised = self.promised.load(Ordering::Relaxed);
-        self.left_by_past().saturating_add(promised).saturating_sub(self.really_free())
+        let lacking =
+            self.left_by_past().saturating_add(promised).saturating_sub(self.really_free());
+        lacking.min(self.past_bytes().saturating_sub(self.small_past()))
     }
 
     fn left_by_past(&self) -> u64 {
@@ -341,6 +359,18 @@ mod tests {
         assert!(error.contains("has room for 1500"), "{error}");
         assert!(room.check_job("a merge", 1_501, 1_600).is_ok(), "it gives back more");
         assert!(room.take(1_500, 0).is_some());
+    }
+
+    #[test]
+    fn a_small_past_stays_for_as_long_as_writes_are_taken() {
+        for (free, small_room, excess) in
+            [(5_000, None, 0), (3_000, Some(62), 38), (1_010, Some(10), 90), (900, Some(0), 100)]
+        {
+            let (_, room) = room(free);
+            room.set_past(100);
+            assert_eq!((room.small_room(), room.past_excess()), (small_room, excess), "{free}");
+            assert_eq!(room.has_room_for_past(50), free >= 3_000);
+        }
     }
 
     #[test]

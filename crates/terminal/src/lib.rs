@@ -15,3 +15,4 @@ pub mod output;
 pub mod probe;
 pub mod scaling;
 pub mod tenant;
+pub mod way_back;

@@ -3,6 +3,8 @@
 //! Exports have no order, so the copy's rows are held as digests, at 17 bytes each. A scroll would
 //! need no memory, but it rounds cosine vectors and is not of one moment.
 
+use super::keeping::{Gap, Keeper};
+use super::sight::Sight;
 use super::site::{Place, Sites};
 use super::writing::{Writer, places};
 use super::{TICK, declaration};
@@ -18,12 +20,17 @@ use xxhash_rust::xxh3::Xxh3Default;
 struct Digests {
     /// The hashes of each row's name and of the whole row, sorted.
     all: Vec<[u64; 2]>,
-    /// Whether the primary has the same row.
+    /// Whether the primary has a row of that name.
     is_matched: Vec<bool>,
 }
 
 /// Writes what differs, and returns the cursor of the rows. None if the original has lost its name.
-pub(super) async fn mend(sites: &Sites, place: &Place, id: u32) -> Result<Option<Cursor>> {
+pub(super) async fn mend(
+    sites: &Sites,
+    place: &Place,
+    id: u32,
+    gap: Gap,
+) -> Result<Option<Cursor>> {
     let writer = Writer::new(sites.standby.collection(place)).await?;
     let mut digests = Digests::of(sites.standby.export(place).await?, &writer).await?;
     let mut export = sites.primary.export(place).await?;
@@ -33,14 +40,22 @@ pub(super) async fn mend(sites: &Sites, place: &Place, id: u32) -> Result<Option
     let (cursor, mut written, mut deleted) = (export.cursor()?, 0, 0);
     let all = output::count(export.row_count());
     output::note(format_args!("{place}: reading all {all} rows"));
+    let mut keeper = Keeper::new(&sites.standby, place, &digests.all, gap);
     while let Some(rows) = export.next_page().await? {
         let new = places(&rows, |row| {
             digests.all.is_empty() || !digests.mark(digest(&writer, &rows, row))
         });
+        let replaced = new.iter().filter(|row| {
+            !digests.all.is_empty() && digests.mark_name(digest(&writer, &rows, **row as usize)[0])
+        });
+        let replaced = replaced.count();
+        keeper.before_losing(replaced).await?;
         writer.upsert(&rows, &new).await?;
         written += new.len();
     }
-    if digests.is_matched.contains(&false) {
+    let surplus = digests.is_matched.iter().filter(|is_matched| !**is_matched).count();
+    if surplus > 0 {
+        keeper.before_losing(surplus).await?;
         // A row that was written just now has another digest than before.
         let is_surplus =
             |of| digests.all.binary_search(&of).is_ok_and(|at| !digests.is_matched[at]);
@@ -89,6 +104,13 @@ pub(super) async fn check(sites: &Sites) -> Result<(), Failure> {
     for place in standby.collections.keys().filter(|at| !primary.collections.contains_key(at)) {
         output::line(format_args!("{place}: only on the standby"))?;
     }
+    output::note(
+        "not compared: users, keys, roles, and the schemas and partitions of Milvus' clients",
+    );
+    let database = sites.database.as_deref().unwrap_or("*");
+    if !Sight::of(&sites.primary.client).await?.has_all(database, "*") {
+        output::note("not compared: the collections that the primary's key may not read");
+    }
     let places = if count == 1 { "place" } else { "places" };
     let differs =
         format!("the standby differs in {count} {places}; let it catch up, or use --repair");
@@ -119,9 +141,10 @@ async fn compare(sites: &Sites, place: &Place, start: &Cursor) -> Result<Result<
             if digests.mark(digest) {
                 equal += 1;
             } else if !moving.contains(&name) {
-                match digests.all.binary_search_by_key(&name, |of| of[0]) {
-                    Ok(at) => (digests.is_matched[at], other) = (true, other + 1),
-                    Err(_) => missing += 1,
+                if digests.mark_name(name) {
+                    other += 1;
+                } else {
+                    missing += 1;
                 }
                 example.get_or_insert_with(|| writer.name(&rows, row));
             }
@@ -160,6 +183,14 @@ impl Digests {
         }
         tokio::task::block_in_place(|| all.sort_unstable());
         Ok(Self { is_matched: vec![false; all.len()], all })
+    }
+
+    /// Whether the copy has another row of this name.
+    fn mark_name(&mut self, name: u64) -> bool {
+        self.all
+            .binary_search_by_key(&name, |of| of[0])
+            .map(|at| self.is_matched[at] = true)
+            .is_ok()
     }
 
     /// Whether the copy has this row of the primary.

@@ -25,7 +25,7 @@ pub(super) enum Fit {
 }
 
 /// Spells out what an apply would otherwise leave as it is.
-pub(super) fn for_standby(spec: CollectionSpec, place: &Place) -> v1::CollectionSpec {
+fn spelt_out(spec: CollectionSpec, place: &Place) -> v1::CollectionSpec {
     let mut spec = v1::CollectionSpec { name: place.name.clone(), ..spec.into() };
     for column in &mut spec.vectors {
         column.embed.get_or_insert_default();
@@ -37,6 +37,12 @@ pub(super) fn for_standby(spec: CollectionSpec, place: &Place) -> v1::Collection
         index.stop_words.get_or_insert_default();
         index.synonyms.get_or_insert_default();
     }
+    spec
+}
+
+/// The declaration that the copy of a collection gets.
+pub(super) fn for_standby(spec: CollectionSpec, place: &Place) -> v1::CollectionSpec {
+    let mut spec = spelt_out(spec, place);
     // A write that the standby acknowledged and then lost would never come again.
     if let Some(of) = spec.scaling.as_mut().filter(|of| of.replication() == v1::Replication::Async)
     {
@@ -61,7 +67,8 @@ pub(super) async fn follow(standby: &Site, place: &Place, news: News<'_>) -> Res
             _ => output::note(format_args!("{place}: its earlier columns stay in {kept}")),
         }
     }
-    let (has, mut wanted) = (for_standby(has, place), for_standby(news.spec, place));
+    let has = spelt_out(has, place);
+    let mut wanted = for_standby(news.spec, place);
     wanted.shards = wanted.shards.max(has.shards);
     // Rows that had expired were never copied, and come back without the `ttl`.
     let is_stale = is_renewed || is_untold || has.ttl.is_some() && has.ttl != wanted.ttl;

@@ -1,6 +1,7 @@
 //! The task that keeps one collection in step.
 
 use super::declaration::{self, Fit};
+use super::keeping::Gap;
 use super::site::{Place, Sites};
 use super::state::{Copied, State};
 use super::writing::Writer;
@@ -17,6 +18,9 @@ const GATHERING: Duration = Duration::from_millis(50);
 
 /// The feed tells only of columns. Indexes and settings are looked up so often.
 const DECLARATION_PAUSE: Duration = Duration::from_secs(5);
+
+/// A write may bear a time so long before the last page that lacks it.
+const CLOCKS_APART_US: u64 = 1_000_000;
 
 pub(super) struct Follower {
     pub(super) sites: Arc<Sites>,
@@ -52,7 +56,8 @@ impl Follower {
         if let Some(end) = self.declare(spec, &[]).await? {
             return Ok(end);
         }
-        let Some(cursor) = comparison::mend(&self.sites, &self.place, self.id).await? else {
+        let gap = self.copy(|copy| copy.gap);
+        let Some(cursor) = comparison::mend(&self.sites, &self.place, self.id, gap).await? else {
             return Ok(End::Moved);
         };
         drop(turn);
@@ -79,7 +84,7 @@ impl Follower {
                 Err(failure) if failure.earliest_us.is_some() => {
                     if primary.has(place, self.id).await? {
                         output::note(format_args!("{place}: all rows are compared: {failure}"));
-                        self.copy(|copy| copy.cursor = None);
+                        self.lose_cursor(failure.earliest_us.unwrap_or_default());
                     }
                     return Ok(End::Moved);
                 }
@@ -110,6 +115,15 @@ impl Follower {
         }
     }
 
+    /// A primary whose past begins after the copy's last write has moved on. Otherwise it has lost writes.
+    fn lose_cursor(&self, earliest_us: i64) {
+        self.copy(|copy| {
+            let has_moved_on = earliest_us.unsigned_abs() + CLOCKS_APART_US > copy.in_step_us;
+            copy.gap = if has_moved_on { Gap::Behind } else { Gap::Unknown };
+            copy.cursor = None;
+        });
+    }
+
     /// Gives the copy a declaration. Returns an end if the task cannot go on with it.
     async fn declare(&self, spec: CollectionSpec, added: &[String]) -> Result<Option<End>> {
         // The old name of a collection may have become its alias.
@@ -120,7 +134,11 @@ impl Follower {
         let news = declaration::News { spec, added, cursor };
         Ok(match declaration::follow(&self.sites.standby, &self.place, news).await? {
             Fit::Whole => None,
-            Fit::NotItsRows => self.copy(|copy| copy.cursor.take()).map(|_| End::Moved),
+            Fit::NotItsRows => self.copy(|copy| {
+                copy.cursor.take()?;
+                copy.gap = Gap::Behind;
+                Some(End::Moved)
+            }),
             Fit::Never => Some(End::Unfit),
         })
     }

@@ -1,5 +1,6 @@
 //! The two clusters, and what they have.
 
+use super::sight::Sight;
 use std::collections::BTreeMap;
 use vicinal_client::{Client, ClientBuilder, Collection, Error, Export, Result};
 
@@ -93,6 +94,13 @@ impl Sites {
             let reason =
                 "the primary shows no database; check --database and the rights of its key";
             return Err(Error::Invalid(reason.to_owned()));
+        }
+        let sight = Sight::of(&self.primary.client).await?;
+        let is_ruled = |place: &&Place| !sight.has_all(&place.database, &place.name);
+        if let Some(place) = primary.collections.keys().find(is_ruled) {
+            return Err(Error::Invalid(format!(
+                "a row rule hides rows of {place} from the primary's key, so a copy would lack them; give --from-key-file a key without one"
+            )));
         }
         Ok([primary, self.standby.catalogue(only).await?])
     }

@@ -1,6 +1,7 @@
 //! The file of `--state`, and the failures that last.
 
 use super::TICK;
+use super::keeping::Gap;
 use super::site::Sites;
 use crate::export::replace_file;
 use serde::{Deserialize, Serialize};
@@ -55,6 +56,9 @@ pub(super) struct Copied {
     pub(super) in_step_us: u64,
     /// Whether it has caught up once.
     pub(super) is_whole: bool,
+    /// Why it has no cursor. A restart forgets that, which errs towards a clone.
+    #[serde(skip)]
+    pub(super) gap: Gap,
 }
 
 impl State {

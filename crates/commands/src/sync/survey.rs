@@ -1,6 +1,7 @@
 //! Gives each collection of the primary a copy of the same name, and a task that follows it.
 
 use super::follower::{End, Follower};
+use super::keeping::Gap;
 use super::site::{Catalogue, Place, Sites};
 use super::state::{Copied, State};
 use super::{Args, TICK, declaration};
@@ -220,6 +221,7 @@ impl Survey<'_> {
             cursor,
             in_step_us,
             is_whole: false,
+            gap: Gap::Unknown,
         };
         self.state.known().copies.insert(id, copy);
         self.state.save()

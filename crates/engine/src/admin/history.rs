@@ -9,6 +9,7 @@ mod asks;
 mod clones;
 mod drops;
 mod erasure;
+mod expired;
 mod reports;
 mod undo;
 

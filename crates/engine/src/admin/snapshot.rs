@@ -10,10 +10,12 @@ mod restore;
 mod tenant;
 
 pub use descent::Descent;
+pub(crate) use descent::Kin;
 pub(crate) use restore::is_refusal;
 pub use restore::{RestoreAs, StagedFile, Staging};
 pub use tenant::TenantRestore;
 
+use crate::branches::SnapshotNotice;
 use crate::catalogue::LiveCollection;
 use crate::catalogue::{Member, declaration};
 use crate::handle::CollectionHandle;
@@ -253,6 +255,13 @@ impl CollectionHandle {
     pub fn was_dropped(&self) -> bool {
         self.engine.catch_up().is_ok()
             && self.engine.catalogue().read(|state| state.entry(self.id).is_err())
+    }
+
+    /// Tells erasures of a snapshot. Keep the notice from before the pin until the snapshot is listed.
+    /// None if the collection was dropped.
+    pub fn announce_snapshot(&self) -> Option<SnapshotNotice> {
+        let family = self.live().ok()?.entry.family(self.id);
+        Some(self.engine.branches().announce_snapshot(family))
     }
 
     /// Pins the collection as it is now, including every write acknowledged before the call. Waits

@@ -12,6 +12,7 @@ use super::state::{Birth, Entry, Place, SharedEntry, State};
 use super::{Catalogue, available};
 use crate::request::Collection;
 use std::collections::BTreeMap;
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,6 +23,9 @@ use vicinal_types::{
     CollectionId, CollectionSpec, ColumnId, Error, ErrorKind, GroupId, IndexSpec, ReplicaId,
     Result, SlotRange,
 };
+
+/// The attempts to remove a folder. A job that has not yet seen its shard stop may add a few files.
+const REMOVALS_MAX: usize = 8;
 
 /// A replica on this node.
 #[derive(Clone)]
@@ -307,22 +311,40 @@ impl Catalogue {
         // Unsaved documents may not name a replica that the saved ones do.
         if self.is_settled() {
             in_log.filter(|it| !hosted.contains_key(it)).for_each(|it| self.node.remove_group(*it));
-            let names = self.disk.list(&self.dir).map_err(|error| {
-                let dir = self.dir.display();
-                Error::unavailable(format!("{dir} cannot be listed")).caused_by(error)
-            })?;
-            for name in names {
-                let group = name.split('.').next().and_then(|group| group.parse().ok());
-                let Some(group) = group.map(GroupId).filter(|it| *it != GroupId::CATALOGUE) else {
-                    continue;
-                };
-                if hosted.get(&group).is_none_or(|it| folder_of(group, it.fellows.replica) != name)
-                {
-                    self.remove_folder(&name);
-                }
-            }
+            self.stray_folders(&hosted)?.iter().for_each(|name| self.remove_folder(name));
         }
         self.remove_stray_stages()
+    }
+
+    /// Removes what is left of dropped replicas, and says whether nothing was left.
+    ///
+    /// # Errors
+    /// `Unavailable` naming a folder that stays.
+    pub(crate) fn remove_stray_folders(&self) -> Result<bool> {
+        // No replica is made meanwhile.
+        let hosted = self.shards.read();
+        let strays = self.stray_folders(&hosted)?;
+        for name in strays.iter().filter(|_| self.is_settled()) {
+            self.try_to_remove(name).map_err(|error| {
+                let dir = self.dir.join(name);
+                Error::unavailable(format!("{} cannot be removed", dir.display())).caused_by(error)
+            })?;
+        }
+        Ok(strays.is_empty())
+    }
+
+    /// The folders of replicas that this node does not have.
+    fn stray_folders(&self, hosted: &AllHosted) -> Result<Vec<String>> {
+        let mut names = self.disk.list(&self.dir).map_err(|error| {
+            Error::unavailable(format!("{} cannot be listed", self.dir.display())).caused_by(error)
+        })?;
+        names.retain(|name| {
+            let group = name.split('.').next().and_then(|group| group.parse().ok());
+            group.map(GroupId).filter(|group| *group != GroupId::CATALOGUE).is_some_and(|group| {
+                hosted.get(&group).is_none_or(|it| folder_of(group, it.fellows.replica) != *name)
+            })
+        });
+        Ok(names)
     }
 
     pub(super) fn close(&self, Hosted { fellows, opened, .. }: &Hosted) {
@@ -333,16 +355,28 @@ impl Catalogue {
         self.remove_folder(&folder_of(fellows.group, fellows.replica));
     }
 
-    /// Removes the folder of a dropped replica. If that fails, the next start removes it.
+    /// Removes the folder of a dropped replica. If that fails, the next start or erasure removes it.
     pub(super) fn remove_folder(&self, name: &str) {
-        let dir = self.dir.join(name);
-        let removed = self
-            .disk
-            .exists(&dir)
-            .and_then(|exists| if exists { self.disk.remove_dir_all(&dir) } else { Ok(()) });
-        if let Err(error) = removed.and_then(|()| self.disk.sync_dir(&self.dir)) {
+        if let Err(error) = self.try_to_remove(name) {
+            let dir = self.dir.join(name);
             tracing::warn!("{} is left for the next start to remove: {error}", dir.display());
         }
+    }
+
+    fn try_to_remove(&self, name: &str) -> io::Result<()> {
+        let dir = self.dir.join(name);
+        if self.disk.exists(&dir)? {
+            for attempt in 1.. {
+                let Err(error) = self.disk.remove_dir_all(&dir) else { break };
+                if error.kind() == io::ErrorKind::NotFound {
+                    break;
+                }
+                if error.kind() != io::ErrorKind::DirectoryNotEmpty || attempt == REMOVALS_MAX {
+                    return Err(error);
+                }
+            }
+        }
+        self.disk.sync_dir(&self.dir)
     }
 }
 

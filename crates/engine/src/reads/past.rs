@@ -22,10 +22,15 @@ impl Engine {
         Ok(())
     }
 
+    /// Refuses to go by a clock that differs from those of the other nodes.
+    pub(crate) fn check_clock(&self) -> Result<()> {
+        let peers = &self.cluster().peers;
+        peers.is_in_cluster().then(|| peers.clocks.check()).transpose().map(drop)
+    }
+
     pub(crate) fn moment(&self, micros: u64) -> Result<Moment> {
         // "Twenty minutes ago" by a wrong clock would take back far too much.
-        let peers = &self.cluster().peers;
-        peers.is_in_cluster().then(|| peers.clocks.check()).transpose()?;
+        self.check_clock()?;
         let now_micros = self.options().clock.unix_micros();
         if Duration::from_micros(micros.saturating_sub(now_micros)) > CLOCK_AHEAD_MAX {
             let (asked, now) = (time_text(micros), time_text(now_micros));

@@ -91,6 +91,12 @@ impl<'a> Checked<'a> {
         self
     }
 
+    /// The same write, to which rows that have expired are still there.
+    pub(super) fn reaching_expired(mut self) -> Self {
+        self.guard.retain(|part| part.kind != PartKind::Living);
+        self
+    }
+
     /// The same upsert, which deletes the other rows that pass a filter.
     pub(super) fn replacing(
         mut self,

@@ -1,6 +1,6 @@
 //! An import from a running database. It ends by comparing the counts.
 
-use super::load::{finish, load, seconds_since};
+use super::load::{finish, load_undoably, seconds_since};
 use super::options::{Mode, Options};
 use super::writing::Loaded;
 use crate::file_flags::FileArgs;
@@ -79,7 +79,7 @@ impl Job<'_> {
         };
         let database = database.map_err(Failure::new)?;
         let source = Source::of_database(&database.name, database.open, self.files.options()?)?;
-        let loaded = load(client, &self.target.collection, source, options).await?;
+        let loaded = load_undoably(client, self.target, source, options).await?;
         Ok((loaded, (database.count)().map_err(Failure::new)?))
     }
 

@@ -11,8 +11,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use vicinal_client::{Client, Collection, FlushUntil, vector_type};
 use vicinal_files::{Batch, Chunk, ChunkSize, FileError, Layout, Reader, Source};
+use vicinal_terminal::connection::Target;
 use vicinal_terminal::failure::Failure;
-use vicinal_terminal::{indexing, output};
+use vicinal_terminal::{indexing, output, way_back};
 use vicinal_types::{Clock as _, SystemClock, limits};
 
 /// Chunks that the reader is ahead of the writer.
@@ -39,6 +40,32 @@ pub(crate) async fn load(
     let started = SystemClock.now();
     let loaded = send(client, name, source, options, started).await?;
     finish(&client.collection(name), loaded, options, started).await
+}
+
+/// Like [`load`]. If that may change existing rows, it prints the command that takes it back, also
+/// after a failure.
+pub(super) async fn load_undoably(
+    client: &Client,
+    target: &Target,
+    source: Source,
+    options: &Options,
+) -> Result<Loaded, Failure> {
+    let name = &target.collection;
+    if options.mode == Mode::Insert {
+        return load(client, name, source, options).await;
+    }
+    // A new collection has no feed, nor has a server without a past. The load reports other failures.
+    let before = client.collection(name).changes().next_page().await.ok();
+    client.record_writes();
+    let loaded = load(client, name, source, options).await;
+    let positions = client.take_recorded_writes();
+    let advice = before.and_then(|before| way_back::short(target, &positions, before.time_us));
+    let Some(advice) = advice else { return loaded };
+    let loaded = loaded.map_err(|failure| Failure::new(format!("{failure}; {advice}")))?;
+    if loaded.rows + loaded.replaced + loaded.updated + loaded.pending > 0 {
+        output::note(advice);
+    }
+    Ok(loaded)
 }
 
 /// Waits for the indexes, if the options ask for that.

@@ -134,6 +134,8 @@ pub struct NodeSigns {
     pub missing_rows: Vec<(ShardId, String)>,
     /// How far back the shortest past goes, if it has lost a part of `history.keep_s`.
     pub short_history: Option<std::time::Duration>,
+    /// The most bytes that the past may take, if the disk has little room.
+    pub history_room: Option<u64>,
     /// Its replicas whose lag has grown for a minute, with the entries then and now.
     pub lagging: Vec<(ShardId, u64, u64)>,
 }

@@ -37,6 +37,7 @@ pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
         elections,
         digests,
         history,
+        history_room,
     ];
     let mut findings: Vec<_> = rules.iter().filter_map(|rule| rule(evidence)).collect();
     findings.extend(certificates(evidence).chain(lag(evidence)).chain(damage(evidence)));
@@ -478,6 +479,18 @@ fn history(evidence: &Evidence) -> Option<Finding> {
     Some(Finding {
         figures: vec![("kept_s", seconds as f64)],
         ..plain("short_history", Priority::Later, [&sign, cause, advice, "vicinal history"])
+    })
+}
+
+fn history_room(evidence: &Evidence) -> Option<Finding> {
+    let bytes = evidence.node.history_room?;
+    let sign =
+        format!("Only {bytes} bytes of past are kept, so a larger delete or drop may be final.");
+    let cause = "Less than four times `storage.disk_reserve_bytes` is free.";
+    let advice = "Make room on the disk, or lower that reserve.";
+    Some(Finding {
+        figures: vec![("room_bytes", bytes as f64)],
+        ..plain("history_room", Priority::Later, [&sign, cause, advice, "vicinal history"])
     })
 }
 

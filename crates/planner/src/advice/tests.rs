@@ -128,6 +128,7 @@ const CASES: &[Case] = &[
     ("replicas_differ", 0, 1, |it, n| it.node.digest_mismatches = n),
     ("damaged_files", 0, 1, |it, n| it.node.damaged_files.extend((0..n).map(|_| (GroupId(1), "a bit".to_owned())))),
     ("missing_rows", 0, 1, |it, n| it.node.missing_rows.extend((0..n).map(|_| (GroupId(1), "a bit".to_owned())))),
+    ("history_room", 0, 1, |it, n| it.node.history_room = (n > 0).then_some(0)),
     ("short_history", 0, 1, |it, n| it.node.short_history = (n > 0).then_some(std::time::Duration::ZERO)),
     ("growing_lag", 999, 1_000, |it, n| it.node.lagging = vec![(GroupId(1), 10, n)]),
     ("deleted_rows", 400, 450, |it, n| it.collections[0].deleted_bytes = n << 20),

@@ -108,7 +108,7 @@ fn claims_out(claims: &Claims) -> HashMap<String, v1::FilterValue> {
     claims.iter().map(|(name, value)| (name.clone(), value_out(value))).collect()
 }
 
-fn value_out(value: &Value) -> v1::FilterValue {
+pub(super) fn value_out(value: &Value) -> v1::FilterValue {
     let kind = match value {
         Value::Bool(value) => Kind::BoolValue(*value),
         Value::Int(value) => Kind::IntValue(*value),

@@ -1,5 +1,6 @@
 //! Moments, undos, the feed, and what the past has.
 
+use super::access::value_out;
 use super::{
     columns_in, filter_in, key_in, keys_out, positions_out, repeat_declaration, rows_out, spec_out,
 };
@@ -77,6 +78,14 @@ fn rows_in(
         (Some(tenant), Some(filter)) => Some(tenant.and(&filter)?),
         (tenant, filter) => tenant.or(filter),
     })
+}
+
+pub(crate) fn row_filter_out(filter: &RowFilter) -> v1::Filter {
+    let parameters = filter.parameters.to_map().into_iter();
+    v1::Filter {
+        form: Some(v1::filter::Form::Text(filter.expression.text().to_owned())),
+        parameters: parameters.map(|(name, value)| (name, value_out(&value))).collect(),
+    }
 }
 
 /// The node that takes the request has put its moment into `since_us`.

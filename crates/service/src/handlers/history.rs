@@ -9,7 +9,7 @@ use vicinal_api::v1;
 use vicinal_engine::{Cloned, Engine, Erased, Erasure, KeptDrop, SnapshotCollection, UndoOutcome};
 use vicinal_gate::Call;
 use vicinal_snapshots::Listed;
-use vicinal_types::{Cancel, Error, Reason, Result};
+use vicinal_types::{Cancel, Error, ErrorKind, Reason, Result, TenantKey};
 
 /// Calls of one caller at once. Each keeps a thread, and some keep memory for every row that has changed.
 pub(super) const CALLS_MAX: usize = 16;
@@ -48,6 +48,9 @@ impl Service {
             keep_s: engine.history_keep().as_secs(),
             warnings: silent.collect(),
         };
+        answer.warnings.extend(engine.history_figures().small_room.map(|bytes| {
+            format!("this node's disk is so full that it keeps only {bytes} bytes of past; larger deletes and drops may be final")
+        }));
         if let Some(name) = name.filter(|_| answer.drops.is_empty()) {
             engine.collection(database, &name)?;
         }
@@ -156,7 +159,31 @@ impl Service {
         let asked = erasure.clone();
         let erased = self.lengthy(call, move |engine, cancel| engine.erase(&asked, cancel)).await?;
         call.add_details((erased.drops > 0).then(|| format!("drops {}", erased.drops)));
-        Ok(self.erased_out(call, &erasure, erased).await)
+        let mut answer = self.erased_out(call, &erasure, erased).await;
+        if let Some(key) = erasure.key.as_ref().filter(|_| !dropped) {
+            answer.warnings.extend(match self.count_tenant(call, &erasure, key).await {
+                Ok(0) => None,
+                Ok(rows) => Some(format!(
+                    "tenant {key} still has {rows} live rows, which an erasure leaves; to remove them too, drop the tenant and erase again"
+                )),
+                Err(error) if error.kind() == ErrorKind::NotFound => None,
+                Err(error) => Some(format!("tenant {key} may still have live rows: {error}")),
+            });
+        }
+        Ok(answer)
+    }
+
+    async fn count_tenant(&self, call: &Call, erasure: &Erasure, key: &TenantKey) -> Result<u64> {
+        let collection = self.local.engine.collection(&erasure.database, &erasure.name)?;
+        let mut options = v1::ReadOptions::default();
+        options.set_consistency(v1::Consistency::Strong);
+        let request = v1::CountRequest {
+            database: erasure.database.clone(),
+            collection: erasure.name.clone(),
+            options: Some(options),
+            filter: Some(convert::row_filter_out(&collection.filter_of_tenant(key)?)),
+        };
+        Ok(self.router.read(call, request).await?.rows)
     }
 
     /// Says what an erasure has done, and where the rows may still be.
@@ -166,11 +193,17 @@ impl Service {
         erasure: &Erasure,
         erased: Erased,
     ) -> v1::EraseResponse {
-        let Erased { segments, drops, spared, objects, clones, families } = erased;
+        let Erased { segments, drops, spared, objects, clones, families, marks, snapshotting } =
+            erased;
         let mut answer = v1::EraseResponse { segments, drops, objects, ..Default::default() };
         answer.warnings.extend((spared > 0).then(|| {
             "drops of an earlier database of this name stay; an admin's erase removes them"
                 .to_owned()
+        }));
+        answer.warnings.extend(snapshotting.iter().map(|node| {
+            format!(
+                "a snapshot that node {node} has not finished may have the rows; erase again later to learn its id"
+            )
         }));
         let mut snapshots = self.snapshots.list("").await.unwrap_or_else(|error| {
             answer
@@ -181,6 +214,7 @@ impl Service {
         let database = if erasure.database.is_empty() { "default" } else { &erasure.database };
         let is_kin = |of: &SnapshotCollection| {
             of.family.is_some_and(|it| families.contains(&it))
+                || of.descent().marks.iter().any(|mark| marks.contains(mark))
                 || of.database == database && of.spec.name == erasure.name
         };
         snapshots.retain(|listed| match listed {

@@ -62,6 +62,7 @@ impl Monitor {
             damaged_files: engine.damaged_files(),
             missing_rows: engine.missing_rows(),
             short_history: engine.history_figures().cut_short,
+            history_room: engine.history_figures().small_room,
             closed_shards: engine.closed_shards(),
             lagging,
             ..settings_signs(&self.config, &self.files)

@@ -8,7 +8,7 @@ use super::{Snapshots, Work, blocking};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
-use vicinal_engine::{CollectionHandle, Engine, Pinned, PinnedFile};
+use vicinal_engine::{CollectionHandle, Engine, Pinned, PinnedFile, SnapshotNotice};
 use vicinal_store::Store;
 use vicinal_types::{Cancel, Error, ErrorKind, Result};
 
@@ -49,6 +49,8 @@ pub struct Created {
     /// Bytes of those files.
     pub written_bytes: u64,
     pub(super) written: BTreeSet<FileHash>,
+    /// They last until the manifest is written.
+    notices: Vec<SnapshotNotice>,
 }
 
 /// What a collection that cannot be read does to a snapshot.
@@ -69,8 +71,10 @@ impl Snapshots {
         Box::pin(async move {
             let _changes = self.changes.lock().await;
             let store = self.open(&wanted.store).await?;
-            let created = self.copy(&store, wanted, Unreadable::Fails, &job).await?;
-            publish(&store, &created, &job).await.map(|()| created)
+            let mut created = self.copy(&store, wanted, Unreadable::Fails, &job).await?;
+            publish(&store, &created, &job).await?;
+            created.notices.clear();
+            Ok(created)
         })
     }
 
@@ -103,9 +107,10 @@ impl Snapshots {
         let pinning = blocking(move || {
             let mut gaps = Gaps { unreadable, is_of_all, all: Vec::new() };
             let all = look_up(&engine, &databases, &collections)?;
-            Ok((pin(all, &mut gaps, &cancel)?, gaps))
+            let notices = all.iter().filter_map(CollectionHandle::announce_snapshot).collect();
+            Ok((pin(all, &mut gaps, &cancel)?, gaps, notices))
         });
-        let (pinned, mut gaps) = pinning.await?;
+        let (pinned, mut gaps, notices) = pinning.await?;
         let (handles, pinned): (Vec<_>, Vec<_>) = pinned.into_iter().unzip();
         let whole = self.whole(extent, &url);
         let files = || pinned.iter().flat_map(|pinned| &pinned.files);
@@ -143,7 +148,7 @@ impl Snapshots {
         }
         let whole = whole.map(|whole| Whole { gaps: gaps.all, ..whole });
         let manifest = self.new_manifest(label, kept, whole);
-        Ok(Created { manifest, written_files, written_bytes, written: seen })
+        Ok(Created { manifest, written_files, written_bytes, written: seen, notices })
     }
 
     fn new_manifest(

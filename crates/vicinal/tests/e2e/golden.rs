@@ -103,7 +103,7 @@ fn copied(version: &str, directory: &Path) -> Setup {
     setup
 }
 
-fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     FileDisk.create_dir_all(to).expect("a directory");
     for name in names(from) {
         let (from, to) = (from.join(&name), to.join(&name));

@@ -1,5 +1,8 @@
 //! Undo, undrop, clones and erasure, by the commands that people paste.
 
+mod erasure;
+mod undo;
+
 use crate::process::{Server, Setup, json_of, names, until, write_file};
 use std::path::Path;
 
@@ -42,6 +45,58 @@ fn import(server: &Server, folder: &Path, ids: std::ops::Range<u32>) {
     }));
     write_file(&folder.join("rows.csv"), format!("id,org,body,n,vector\n{rows}"));
     say(server, &format!("import -c docs {}", folder.join("rows.csv").display()));
+}
+
+/// Makes `brief` with a `ttl`. Tenants `a` and `b` each have a live row and an expired one. That of `a` is a secret.
+pub(crate) fn load_expired(server: &Server, folder: &Path, settings: &str) {
+    declare_brief(server, folder, &format!("ttl: {{column: until}}\n{settings}"));
+    let file = folder.join("brief.csv");
+    let expired = format!("1,a,{SECRET},2020-01-01,[{MARK} {MARK}]\n2,b,x,2020-01-01,[1 1]");
+    let live = "3,a,x,2200-01-01,[1 2]\n4,b,x,2200-01-01,[1 3]";
+    write_file(&file, format!("id,org,body,until,vector\n{expired}\n{live}\n"));
+    say(server, &format!("import -c brief {}", file.display()));
+}
+
+fn declare_brief(server: &Server, folder: &Path, settings: &str) {
+    let file = folder.join("brief.yaml");
+    let columns =
+        "{name: org, type: string}, {name: body, type: string}, {name: until, type: timestamp}";
+    let rest = "vectors: [{name: vector, dimension: 2, metric: l2}]\nshard_key: org\nshards: 2";
+    write_file(&file, format!("collection: brief\ncolumns: [{columns}]\n{rest}\n{settings}\n"));
+    say(server, &format!("apply -f {}", file.display()));
+}
+
+/// A server, and a folder for the files that it is given.
+struct Desk {
+    server: Server,
+    setup: Setup,
+    folder: tempfile::TempDir,
+}
+
+impl Desk {
+    fn start(tune: impl FnOnce(Setup) -> Setup) -> Self {
+        let folder = tempfile::tempdir().expect("a directory");
+        let setup = tune(Setup::new(folder.path()));
+        Self { server: setup.start(), setup, folder }
+    }
+
+    fn loaded(tune: impl FnOnce(Setup) -> Setup) -> Self {
+        let desk = Self::start(tune);
+        load(&desk.server, desk.folder.path(), "near");
+        desk
+    }
+
+    /// Runs a line that must succeed, and print these words.
+    #[track_caller]
+    fn says(&self, line: &str, words: &[&str]) -> String {
+        let said = say(&self.server, line);
+        assert!(words.iter().all(|word| said.contains(word)), "{line}: {words:?} in {said}");
+        said
+    }
+
+    fn count(&self, name: &str) -> u64 {
+        self.server.run(&["count", "-c", name]).trim().parse().expect("a number")
+    }
 }
 
 /// All rows with their vectors, and the answers of two searches.

@@ -17,7 +17,7 @@ fn loaded(folder: &Path, keep_s: u32) -> Server {
     server
 }
 
-fn in_terminal(server: &Server, line: &str) -> Child {
+pub(crate) fn in_terminal(server: &Server, line: &str) -> Child {
     let line = format!("stty cols 80 rows 24 && \"$PROGRAM\" {line}");
     let mut command = command_of(Path::new("script"), ["-qec", &line, "/dev/null"]);
     command.env("PROGRAM", built_program()).env("VICINAL_ADDRESS", server.address());

@@ -2,7 +2,7 @@
 
 use crate::embed::mock::Mock;
 use crate::export::everything;
-use crate::history::{load, say};
+use crate::history::{load, load_expired, say};
 use crate::process::{Server, Setup, json_of, write_file};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -20,6 +20,8 @@ impl Pair {
         let (folder, model) = (tempfile::tempdir().expect("a directory"), Mock::start());
         let [primary, standby] = ["a", "b"].map(|name| folder.path().join(name)).map(|home| {
             let setup = Setup::new(&home).with("TIERING__STORE", home.join("store").display());
+            // The default is a sparse file of gigabytes, and a test copies the directory.
+            let setup = setup.with("TIERING__L2_BYTES", 32 << 20);
             setup.with("SNAPSHOTS__STORE", folder.path().join("snapshots").display())
         });
         let primary =
@@ -185,7 +187,8 @@ fn it_goes_on_from_a_snapshot_mends_differences_and_guards_foreign_rows() {
     pair.sync("--check", &["error", "2993 rows equal, 1 different, 2 missing, 3 surplus"]);
     pair.sync("--repair", &["3 rows written, 3 deleted"]);
     pair.run("delete -c docs --key t1 7; erase -c docs -y");
-    pair.sync("--once", &["all rows are compared", "0 rows written, 1 deleted"]);
+    let said = pair.sync("--once", &["all rows are compared", "0 rows written, 1 deleted"]);
+    assert!(!said.contains("kept"), "no clone has the erased row: {said}");
 
     let pair = Pair { primary: pair.standby, standby: pair.primary, ..pair };
     pair.run("delete -c docs --key t1 1");
@@ -201,4 +204,66 @@ fn it_goes_on_from_a_snapshot_mends_differences_and_guards_foreign_rows() {
     assert!(
         !pair.standby.fails(&["sync", "--check", "--from", "vicinal://a:hush@"]).contains("hush")
     );
+}
+
+/// The rows of the clone that a sync has named.
+fn kept_rows(pair: &Pair, said: &str) -> BTreeSet<String> {
+    let name = said.split_once("stay in default/").and_then(|(_, rest)| rest.lines().next());
+    rows(&pair.standby, name.expect(said))
+}
+
+#[test]
+fn a_clone_keeps_the_rows_that_coming_back_takes_away() {
+    for difference in ["delete -c docs --filter n>500", "update -c docs --key t1 1 --set n=0"] {
+        let pair = Pair::start();
+        load(&pair.standby, pair.folder.path(), "near");
+        load(&pair.primary, pair.folder.path(), "near");
+        pair.run(difference);
+        let only_copy = rows(&pair.standby, "docs");
+        assert!(kept_rows(&pair, &pair.sync("--once --overwrite", &[])) == only_copy);
+        pair.assert_same(&["docs"]);
+        assert!(!pair.sync("--repair", &["0 rows written"]).contains("kept"));
+    }
+}
+
+#[test]
+fn a_clone_keeps_the_writes_that_the_primary_has_lost() {
+    let pair = Pair::start();
+    load(&pair.primary, pair.folder.path(), "near");
+    let [newer, older] = ["a", "older"].map(|name| Setup::new(&pair.folder.path().join(name)));
+    pair.primary.stop();
+    crate::golden::copy(newer.data(), older.data());
+    let pair = Pair { primary: newer.start(), ..pair };
+    pair.run("update -c docs --filter n<9 --set body=late");
+    pair.sync("--once", &[]);
+    let only_copy = rows(&pair.standby, "docs");
+    pair.primary.stop();
+    let pair = Pair { primary: older.start(), ..pair };
+    assert!(kept_rows(&pair, &pair.sync("--once", &["another history"])) == only_copy);
+}
+
+#[test]
+fn a_primary_with_early_acknowledgements_passes_the_check_after_coming_back() {
+    let pair = Pair::start();
+    load_expired(&pair.standby, pair.folder.path(), "replication: async");
+    load_expired(&pair.primary, pair.folder.path(), "");
+    pair.sync("--once --overwrite", &[]);
+    pair.sync("--check", &["2 rows equal", "not compared: users"]);
+}
+
+#[test]
+fn a_key_with_a_row_rule_is_refused_and_a_narrow_one_is_named() {
+    let pair = Pair::start();
+    load_expired(&pair.primary, pair.folder.path(), "");
+    let root = pair.path("root");
+    let key = pair.path("key");
+    pair.run(&format!("keys create root --role admin --out {root}"));
+    pair.run(&format!("roles grant some read --on brief --rows org='a' --key-file {root}"));
+    pair.run(&format!("keys create some --role some --out {key} --key-file {root}"));
+    for aim in ["--once", "--check"] {
+        pair.sync(&format!("{aim} --from-key-file {key}"), &["error", "row rule", "default/brief"]);
+    }
+    pair.run(&format!("roles grant some read --on default/* --key-file {root}"));
+    pair.sync(&format!("--once --from-key-file {key}"), &[]);
+    pair.sync(&format!("--check --from-key-file {key}"), &["2 rows equal", "key may not read"]);
 }

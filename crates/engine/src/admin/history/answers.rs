@@ -64,6 +64,8 @@ impl Engine {
             Ask::Rewrite { of, due } => json(self.unerased(&of, &due)),
             Ask::ErasePast(of) => json(self.erase_past(&of)),
             Ask::EraseLog(of) => return self.erase_log(&of, Box::new(|it| done(json(it)))),
+            Ask::Expired { group, by } => json(self.holds_expired(group, &by, cancel)),
+            Ask::Snapshotting => json(Ok(self.branches().snapshotted())),
             Ask::EraseCaches => {
                 self.erase_other_caches();
                 self.resources().filter_cache.clear();

@@ -60,6 +60,20 @@ pub(super) enum Ask {
     ErasePast(Erasing),
     EraseLog(Erasing),
     EraseCaches,
+    /// Whether a shard has rows that have expired and are not deleted. Nodes up to 0.35.0 refuse it.
+    Expired {
+        group: GroupId,
+        by: Expiry,
+    },
+    /// The families of which the node is writing a snapshot. Those nodes refuse it too.
+    Snapshotting,
+}
+
+/// The rows that have expired by a time, or those of a tenant.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Expiry {
+    pub(super) micros: u64,
+    pub(super) key: Option<TenantKey>,
 }
 
 /// A shard, once its files hold the log up to an index.
@@ -116,7 +130,9 @@ impl Ask {
     /// The groups whose acknowledged entries the node must have applied first.
     pub(super) fn awaited(&self) -> Vec<GroupId> {
         match self {
-            Self::Seal(group) | Self::Describe { group, .. } => vec![GroupId::CATALOGUE, *group],
+            Self::Seal(group) | Self::Describe { group, .. } | Self::Expired { group, .. } => {
+                vec![GroupId::CATALOGUE, *group]
+            }
             Self::Release { .. } | Self::Rewrite { .. } | Self::ErasePast(_) => {
                 vec![GroupId::CATALOGUE]
             }
@@ -128,7 +144,8 @@ impl Ask {
             | Self::Step { .. }
             | Self::Renew { .. }
             | Self::EraseLog(_)
-            | Self::EraseCaches => Vec::new(),
+            | Self::EraseCaches
+            | Self::Snapshotting => Vec::new(),
         }
     }
 }

@@ -222,10 +222,14 @@ impl Engine {
     pub(super) fn keep_shard(&self, of: Sealed, drop: Dropping) -> Result<Option<bool>> {
         let (room, branches) = (self.background().disk_room(), self.branches());
         self.check_history()?;
-        if !room.has_room_for_past(0) {
-            return Err(Error::exhausted("the disk is nearly full, and writes need the room")
-                .because(Reason::DiskFull));
-        }
+        let check_room = |bytes: u64| match room.small_room() {
+            Some(most) if bytes >= most => {
+                Err(Error::exhausted("the disk is nearly full, and writes need the room")
+                    .because(Reason::DiskFull))
+            }
+            Some(_) | None => Ok(()),
+        };
+        check_room(0)?;
         let dir = branches.dropped_dir(drop.id, of.group);
         // An earlier ask is at work, or its answer was lost.
         if self.options().disk.exists(&dir).is_ok_and(|is_there| is_there) {
@@ -238,14 +242,10 @@ impl Engine {
         let Some((mut branch, declared)) = self.branch(of, dir)? else { return Ok(None) };
         let (index, rows, bytes) = (branch.position().index, branch.live_count(), branch.bytes()?);
         let most = self.options().history.bytes;
-        if most > 0
-            && bytes
-                + branches
-                    .dropped(|it| it.bytes * u64::from(it.drop.id == drop.id))
-                    .iter()
-                    .sum::<u64>()
-                > most
-        {
+        let others = branches.dropped(|it| it.bytes * u64::from(it.drop.id == drop.id));
+        let all_bytes = bytes + others.iter().sum::<u64>();
+        check_room(all_bytes)?;
+        if most > 0 && all_bytes > most {
             return Err(Error::exhausted(format!(
                 "it is larger than history.bytes, which is {most}"
             )));

@@ -6,6 +6,7 @@
 use super::asking::{PAUSE_MAX, first_answers};
 use super::asks::{Ask, Erasing};
 use super::drops::{Drops, KeptDrop};
+use crate::admin::snapshot::Kin;
 use crate::catalogue::{CatalogueCommand, database_name};
 use crate::cluster::names_of;
 use crate::engine::Engine;
@@ -54,14 +55,18 @@ pub struct Erased {
     pub spared: usize,
     /// Objects that were removed from the store.
     pub objects: u64,
-    /// The database and the name of each clone or original that may still have the rows.
+    /// The database and the name of each clone, restored copy or original that may still have the rows.
     pub clones: BTreeSet<(String, String)>,
     /// The [families](crate::SnapshotCollection::family) whose snapshots may.
     pub families: Vec<CollectionId>,
+    /// So may the snapshots with one of these [marks](crate::Descent::marks).
+    pub marks: BTreeSet<String>,
+    /// The nodes that are writing such a snapshot, or do not tell.
+    pub snapshotting: Vec<NodeId>,
 }
 
 impl Engine {
-    /// Removes the rows that were deleted or replaced before the call, the dropped columns and the drops.
+    /// Removes the rows that were deleted, replaced or expired before the call, the dropped columns and the drops.
     ///
     /// # Errors
     /// `NotFound` for the name, `Unavailable` naming a node that is away or fails, `Exhausted` if a segment
@@ -99,14 +104,15 @@ impl Engine {
             drops.iter().map(|of| (of.collection, of.family)).chain(own).unzip();
         let erasing =
             Erasing { collections, live: own.map(|of| of.0), shards: Vec::new(), key: key.clone() };
-        let kin = names.all().filter(|of| {
-            Some(of.info.id) != erasing.live && families.contains(&of.entry.family(of.info.id))
-        });
+        let kin = Kin::new(self.identity().cluster_id, &families, &names);
+        let living = names
+            .all()
+            .filter(|of| Some(of.info.id) != erasing.live && kin.has(of.entry.family(of.info.id)));
         let dropped = others
             .iter()
-            .filter(|of| families.contains(&of.family))
+            .filter(|of| kin.has(of.family))
             .map(|of| (of.database.clone(), of.name.clone()));
-        let clones = kin
+        let clones = living
             .map(|of| (of.info.database.clone(), of.info.spec.name.clone()))
             .chain(dropped)
             .collect();
@@ -117,7 +123,20 @@ impl Engine {
             self.erase_disks(handle.as_ref(), erasing, cancel).map_err(Error::in_doubt)?;
         let objects = self.erase_objects(&families, cancel).map_err(Error::in_doubt)?;
         self.on_every_node::<bool>(&Ask::EraseCaches, cancel).map_err(Error::in_doubt)?;
-        Ok(Erased { segments, drops: drops.len() as u64, spared, objects, clones, families })
+        let snapshotting = self.snapshotting(&kin, cancel);
+        let drops = drops.len() as u64;
+        let marks = kin.marks;
+        Ok(Erased { segments, drops, spared, objects, clones, families, marks, snapshotting })
+    }
+
+    /// Ask before the snapshots are listed, so that one which ends in between is not missed.
+    fn snapshotting(&self, kin: &Kin, cancel: &Cancel) -> Vec<NodeId> {
+        let mut answers = self.ask_all::<Vec<CollectionId>>(&Ask::Snapshotting, cancel);
+        answers.retain(|(_, answer)| match answer {
+            Ok(families) => families.iter().any(|family| kin.has(*family)),
+            Err(_) => true,
+        });
+        answers.into_iter().map(|(node, _)| node).collect()
     }
 
     fn on_every_node<T: DeserializeOwned>(&self, ask: &Ask, cancel: &Cancel) -> Result<Vec<T>> {
@@ -141,6 +160,9 @@ impl Engine {
                 .map(|of| (of.group, of.copies.version))
                 .collect())
         };
+        if let Some(handle) = handle {
+            handle.delete_expired(of.key.as_ref(), cancel)?;
+        }
         let mut rewritten = Segments::new();
         loop {
             let (before, shards) = (places()?, handle.map(CollectionHandle::replicas).transpose()?);
@@ -262,6 +284,7 @@ impl Engine {
         if self.branches().shorten_leases(&of.collections)
             || self.catalogue().has_old_stages()
             || of.collections.iter().any(is_read)
+            || !self.catalogue().remove_stray_folders()?
         {
             return Ok(None);
         }

@@ -47,6 +47,8 @@ pub struct HistoryFigures {
     pub bytes: u64,
     /// How far back the worst shard goes, if lack of room or damage has left less than is to be kept.
     pub cut_short: Option<Duration>,
+    /// The most that they may take, if the disk has little room.
+    pub small_room: Option<u64>,
 }
 
 /// What a replica has found in its files.
@@ -141,7 +143,8 @@ impl Engine {
             Duration::from_micros(options.clock.unix_micros().saturating_sub(of.earliest_micros))
         });
         let cut_short = reach.min().filter(|reach| *reach < options.history.keep);
-        HistoryFigures { bytes: self.background().disk_room().past_bytes(), cut_short }
+        let room = self.background().disk_room();
+        HistoryFigures { bytes: room.past_bytes(), cut_short, small_room: room.small_room() }
     }
 
     /// How long this node keeps them.

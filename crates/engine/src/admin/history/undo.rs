@@ -7,7 +7,7 @@ use crate::branches::Lease;
 use crate::catalogue::Place;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
-use crate::reads::past::{out_of_reach, passing};
+use crate::reads::past::{out_of_reach, passing, time_text};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -112,7 +112,11 @@ impl CollectionHandle {
             (outcome.restored, outcome.removed) = (0, 0);
             self.take_steps(&leases, &plans, &mut outcome, cancel).map_err(|error| {
                 let rows = outcome.restored + outcome.removed;
-                Error::new(error.kind(), format!("the undo stopped after {rows} rows, and a second run does the rest: {error}"))
+                let since = match undo.slip {
+                    Slip::Since(micros) => format!(" since {}", time_text(micros)),
+                    Slip::Writes(_) => String::new(),
+                };
+                Error::new(error.kind(), format!("the undo stopped after {rows} rows, and a second run{since} does the rest: {error}"))
                     .because(error.reason())
                     .in_doubt()
             })?;

@@ -5,8 +5,9 @@
 //! source's stamp. Earlier releases left out the second, and the stamp then stands for it.
 
 use super::SnapshotCollection;
-use crate::catalogue::Restored;
+use crate::catalogue::{Names, Restored};
 use crate::reads::feed_cursor::FeedCursor;
+use std::collections::BTreeSet;
 use vicinal_types::CollectionId;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -23,6 +24,36 @@ pub struct Descent {
     /// Collections that share a mark come from one collection, by restores, clones or undrops. The
     /// first reaches back the furthest.
     pub marks: Vec<String>,
+}
+
+/// The collections that are linked with some families by any number of clones and restores.
+pub(crate) struct Kin {
+    cluster: [u8; 16],
+    /// As in a [`Descent`].
+    pub(crate) marks: BTreeSet<String>,
+}
+
+impl Kin {
+    /// Only collections that exist tell from what they were restored.
+    pub(crate) fn new(cluster: [u8; 16], families: &[CollectionId], names: &Names) -> Self {
+        let mut marks = BTreeSet::from_iter(families.iter().map(|of| family_mark(cluster, *of)));
+        let mut links = Vec::from_iter(names.all().filter_map(|live| {
+            let source = ancestor(live.entry.restored.as_ref()?)?;
+            Some([source, family_mark(cluster, live.entry.family(live.info.id))])
+        }));
+        loop {
+            let reached = links.extract_if(.., |link| link.iter().any(|end| marks.contains(end)));
+            let reached = Vec::from_iter(reached.flatten());
+            if reached.is_empty() {
+                return Self { cluster, marks };
+            }
+            marks.extend(reached);
+        }
+    }
+
+    pub(crate) fn has(&self, family: CollectionId) -> bool {
+        self.marks.contains(&family_mark(self.cluster, family))
+    }
 }
 
 impl SnapshotCollection {

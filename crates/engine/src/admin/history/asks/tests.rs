@@ -1,7 +1,7 @@
 //! The JSON of asks and of their answers, as released nodes send it.
 //!
-//! The answer to `Seal` is a bare number. Those to `Keep`, `Renew`, `Release` and the three steps
-//! that erase are a bare boolean.
+//! The answer to `Seal` is a bare number. Those to `Keep`, `Renew`, `Release`, `Expired` and the three steps
+//! that erase are a bare boolean. That to `Snapshotting` is a list of numbers.
 
 use super::{Ask, Original, Writes};
 use crate::admin::history::clones::Staged;
@@ -38,6 +38,8 @@ const ASKS: &[&str] = &[
     r#"{"erase_past":{"collections":[3],"live":3,"shards":[],"key":5}}"#,
     r#"{"erase_log":{"collections":[3],"live":null,"shards":[],"key":null}}"#,
     r#""erase_caches""#,
+    r#"{"expired":{"group":7,"by":{"micros":1000,"key":"acme"}}}"#,
+    r#""snapshotting""#,
 ];
 
 /// Golden directories have the other fields of a declaration.
