@@ -8,6 +8,8 @@ use vicinal_types::{Cancel, Result};
 /// The snapshots of a script by name.
 #[derive(Default)]
 pub(crate) struct Snapshots {
+    /// What the last drop has not kept, and why.
+    pub(crate) not_kept: Option<String>,
     held: BTreeMap<&'static str, Pinned>,
     kept: BTreeMap<&'static str, Kept>,
 }

@@ -92,7 +92,9 @@ impl Step {
                 let spec = CollectionSpec { name: (*name).to_owned(), ..driver.spec.clone() };
                 engine.create_collection("", spec, None).map(|_| ())
             }
-            Self::Drop(name) => engine.drop_collection("", name, None).map(drop),
+            Self::Drop(name) => {
+                engine.drop_collection("", name, None).map(|kept| snapshots.not_kept = kept.lacking)
+            }
             Self::AddColumn(name, column, default) => {
                 let mut column = Column::scalar(EXTRA, *column, ScalarType::Int64, false);
                 column.default = Some(ScalarValue::Int(*default));
@@ -107,19 +109,7 @@ impl Step {
             }
             Self::Flush(name) => flush(name),
             Self::Compact(name) => engine.compact("", name, &cancel).map(|_| ()),
-            Self::Reindex(name, kind) => {
-                let mut spec = engine.collection("", name)?.spec.clone();
-                spec.indexes.insert("v".into(), IndexSpec { kind: *kind, ..IndexSpec::default() });
-                let sorted = spec.schema.columns().iter().cloned().map(|mut column| {
-                    if column.name == "number" {
-                        column.index = ColumnIndex::Sorted;
-                    }
-                    column
-                });
-                spec.schema = Schema::new(spec.schema.id_type(), sorted.collect())?;
-                engine.apply_collection("", spec, ApplyMode::default(), None)?;
-                flush(name)
-            }
+            Self::Reindex(name, kind) => reindex(engine, name, *kind).and_then(|()| flush(name)),
             Self::Retier(name, tier) => {
                 let mut spec = engine.collection("", name)?.spec.clone();
                 spec.tiering.tier = *tier;
@@ -133,11 +123,30 @@ impl Step {
             Self::Keep(name) => snapshots.keep(name),
             Self::Restore(name, to) => snapshots.restore(engine, name, to),
             Self::Clone(of, to) => engine.collection("", of)?.clone_as(to, None, &cancel).map(drop),
-            Self::Undrop(name) => undrop(engine, name, name, &cancel).map(drop),
+            // A drop goes ahead on a failing disk. Its answer then has the reason why this fails.
+            Self::Undrop(name) => undrop(engine, name, name, &cancel).map(drop).map_err(|error| {
+                let Some(reason) = &snapshots.not_kept else { return error };
+                let text = format!("{error}; the drop has said: {reason}");
+                error.reworded(text)
+            }),
             Self::Erase(name) => engine.erase(&erasure(name), &cancel).map(drop),
             Self::Restart(_) => panic!("a restart replaces the engine"),
         }
     }
+}
+
+/// Declares another vector index, and a sorted one on `number`.
+fn reindex(engine: &Engine, name: &str, kind: IndexKind) -> Result<()> {
+    let mut spec = engine.collection("", name)?.spec.clone();
+    spec.indexes.insert("v".into(), IndexSpec { kind, ..IndexSpec::default() });
+    let sorted = spec.schema.columns().iter().cloned().map(|mut column| {
+        if column.name == "number" {
+            column.index = ColumnIndex::Sorted;
+        }
+        column
+    });
+    spec.schema = Schema::new(spec.schema.id_type(), sorted.collect())?;
+    engine.apply_collection("", spec, ApplyMode::default(), None).map(drop)
 }
 
 impl Stop {
