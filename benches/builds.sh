@@ -3,7 +3,7 @@
 #
 #   benches/builds.sh COMMIT TARGET...
 #
-#   benches/builds.sh HEAD demo test test     # the second `test` only runs the tests
+#   benches/builds.sh HEAD demo test-build test     # `test` then only runs the tests
 #   benches/builds.sh HEAD build
 #
 # Packages are downloaded first, and that is not counted. SCRATCH is the place of the copy.
@@ -28,7 +28,11 @@ unset CARGO_TARGET_DIR
 
 printf '| command | seconds | seconds of CPU time |\n|---|--:|--:|\n'
 TIMEFORMAT='%R %U %S'
+failures=0
 for target in "${@:2}"; do
-    { time make "$target" >&3 2>&3; } 3>&2 2>"$scratch/time"
-    awk -v target="$target" '{ printf "| `make %s` | %.0f | %.0f |\n", target, $1, $2 + $3 }' "$scratch/time"
+    # One failed test is no reason to lose the time of all, so the row is printed with a remark.
+    remark=
+    { time make "$target" >&3 2>&3; } 3>&2 2>"$scratch/time" || { remark=', which failed'; failures=$((failures + 1)); }
+    awk -v command="\`make $target\`$remark" '{ printf "| %s | %.0f | %.0f |\n", command, $1, $2 + $3 }' "$scratch/time"
 done
+((failures == 0))
