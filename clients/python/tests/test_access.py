@@ -145,3 +145,18 @@ def test_both_sides_check_certificates(tmp_path: Path, monkeypatch: pytest.Monke
             )
         monkeypatch.setenv("SSL_CERT_FILE", str(ca))
         assert vicinal.connect(db.address, certificate=client).list() == []
+
+
+def test_a_restore_warns_of_the_admin_that_it_leaves_out(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    settings = {"snapshots.store": str(tmp_path), "snapshots.access": True}
+    with vicinal.local(settings=settings) as lost:
+        use(lost, monkeypatch)
+        lost.create("a", vector=vicinal.Vector(1, "l2"))
+        vicinal.connect(key=new_key("root", "--role", "admin")).create_snapshot(all_databases=True)
+    with vicinal.local(settings=settings) as new:
+        use(new, monkeypatch)
+        db = vicinal.connect(key=new_key("root", "--role", "admin"))
+        with pytest.warns(UserWarning, match="left out key/root"):
+            assert db.restore_snapshot("latest", access=True) == ["a"]

@@ -234,7 +234,7 @@ export class Database<Usual extends object = Row> {
    * Restores all collections of a snapshot or one, and returns their names. `into` renames it.
    * `snapshot` is an id, or "latest", which without a collection implies `everything`.
    */
-  restoreSnapshot(
+  async restoreSnapshot(
     snapshot: string,
     options: SnapshotOptions &
       Optional<{
@@ -245,15 +245,21 @@ export class Database<Usual extends object = Row> {
         everything: boolean;
         /** Also restore users, keys and roles. */
         access: boolean;
+        /** Hears what was left out, or came back in an older state. By default `console.warn`. */
+        onWarning: (warning: string) => void;
       }> = {},
   ): Promise<string[]> {
-    const { into, ...rest } = options;
+    const { into, onWarning = console.warn, ...rest } = options;
     const isWhole = rest.everything || (snapshot === "latest" && !rest.collection);
     const intoDatabase = isWhole ? "" : this.#channel.database;
     const all = { ...rest, snapshot, intoCollection: into, intoDatabase };
-    return this.#job("Snapshots/RestoreSnapshot", all, (it) =>
-      it.restored?.collections.map((restored) => restored.collection as string),
-    );
+    const restored = await this.#job("Snapshots/RestoreSnapshot", all, (it) => it.restored);
+    // An older server does not send the field.
+    for (const warning of restored.warnings ?? []) onWarning(warning);
+    for (const name of restored.access?.leftOut ?? []) {
+      onWarning(`left out ${name}, which would replace this server's admin`);
+    }
+    return restored.collections.map(({ collection }) => collection as string);
   }
 
   /** Upserts a tenant's rows from a snapshot. */

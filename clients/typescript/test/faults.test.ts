@@ -155,3 +155,28 @@ test("an overloaded server gets a hundred retries, and then one for ten answers"
   await Promise.allSettled(Array.from({ length: 130 }, () => rows.count()));
   assert.equal(seen.length, 130 + 100);
 });
+
+test("a restore warns of all that it has left out", async (t) => {
+  const restored = {
+    collections: [{ database: "default", collection: "docs" }],
+    snapshot: "first",
+    access: { leftOut: ["key/admin"] },
+    warnings: ["the backup lacks `scratch`"],
+  };
+  const expected = [
+    "the backup lacks `scratch`",
+    "left out key/admin, which would replace this server's admin",
+  ];
+  const { address, seen } = await mock(t, (to) => to.end(`${JSON.stringify({ restored })}\n`));
+  const db = connect(address);
+  const printed: string[] = [];
+  t.mock.method(console, "warn", (line: string) => printed.push(line));
+  assert.deepEqual(await db.restoreSnapshot("latest", { access: true }), ["docs"]);
+  assert.deepEqual(printed.splice(0), expected);
+
+  const heard: string[] = [];
+  const options = { access: true, onWarning: (line: string) => heard.push(line) };
+  await db.restoreSnapshot("latest", options);
+  assert.deepEqual({ heard, printed }, { heard: expected, printed: [] });
+  assert.equal(seen[1]?.body, seen[0]?.body);
+});

@@ -129,6 +129,18 @@ export const flows = {
     await visit.sees("New name", "dialog");
     await visit.confirm("Restore");
     assert.equal((await server.ask("products_restored/count")).count, 5);
+    await page.route("**/RestoreSnapshot", async (route) => {
+      const response = await route.fetch();
+      const last = JSON.parse((await response.text()).trim().split("\n").at(-1) ?? "");
+      last.restored.warnings = ["The backup has products in an older state."];
+      return route.fulfill({ body: `${JSON.stringify(last)}\n` });
+    }, { times: 1 });
+    await visit.click("Restore spring");
+    await visit.sees("New name", "dialog");
+    await visit.fill({ "New name": "older" });
+    await visit.click("Restore");
+    await visit.sees("The backup has products in an older state.", "dialog");
+    await visit.confirm("Close");
     await visit.audit("snapshots");
     await visit.click("Verify spring");
     await Promise.all([visit.sees("The snapshot is intact"), visit.confirm("Verify")]);

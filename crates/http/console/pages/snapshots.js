@@ -82,7 +82,9 @@ async function restore({ id, collections }, caller) {
       const names = { intoCollection: placeOf(into).name, intoDatabase: into.includes("/") ? placeOf(into).database : "" };
       /** @type {Wire.RestoredSnapshot} */
       const made = await follow("RestoreSnapshot", { snapshot: id, collection: of.name && `${of.database}/${of.name}`, ...names }, work);
-      announce(`Restored ${made.collections.map(titleOf).join(", ")} with ${counted(sum(made.collections, ({ rows }) => rows), "row")}.`);
+      const done = `Restored ${made.collections.map(titleOf).join(", ")} with ${counted(sum(made.collections, ({ rows }) => rows), "row")}.`;
+      if (made.warnings.length === 0) return announce(done);
+      ask({ title: "The snapshot is incomplete", body: html`<p>${done}</p>${warnings(made.warnings)}` });
     },
   });
 }
