@@ -69,8 +69,9 @@ async def restore_snapshot(
     restored = await _follow(self, "RestoreSnapshot", request, progress)
     if (everything or access) and not restored["snapshot"]:
         raise Internal("the server has restored only collections; upgrade it")
-    for name in (restored.get("access") or {}).get("left_out", []):
-        warn(f"left out {name}, which would replace this server's admin")
+    if users := restored.get("access"):
+        for name in users["left_out"]:
+            warn(f"left out {name}, which would replace this server's admin")
     return [found["collection"] for found in restored["collections"]]
 
 
