@@ -5,7 +5,7 @@
 
 use super::keeping::{Gap, Keeper};
 use super::sight::Sight;
-use super::site::{Place, Sites};
+use super::site::{Place, Route, Sites};
 use super::writing::{Writer, places};
 use super::{TICK, declaration};
 use std::collections::HashSet;
@@ -25,22 +25,18 @@ struct Digests {
 }
 
 /// Writes what differs, and returns the cursor of the rows. None if the original has lost its name.
-pub(super) async fn mend(
-    sites: &Sites,
-    place: &Place,
-    id: u32,
-    gap: Gap,
-) -> Result<Option<Cursor>> {
-    let writer = Writer::new(sites.standby.collection(place)).await?;
-    let mut digests = Digests::of(sites.standby.export(place).await?, &writer).await?;
+pub(super) async fn mend(sites: &Sites, route: &Route, gap: Gap) -> Result<Option<Cursor>> {
+    let Route { id, original: place, copy } = route;
+    let writer = Writer::new(sites.standby.collection(copy)).await?;
+    let mut digests = Digests::of(sites.standby.export(copy).await?, &writer).await?;
     let mut export = sites.primary.export(place).await?;
-    if !sites.primary.has(place, id).await? {
+    if !sites.primary.has(place, *id).await? {
         return Ok(None);
     }
     let (cursor, mut written, mut deleted) = (export.cursor()?, 0, 0);
     let all = output::count(export.row_count());
     output::note(format_args!("{place}: reading all {all} rows"));
-    let mut keeper = Keeper::new(&sites.standby, place, &digests.all, gap);
+    let mut keeper = Keeper::new(&sites.standby, copy, &digests.all, gap);
     while let Some(rows) = export.next_page().await? {
         let new = places(&rows, |row| {
             digests.all.is_empty() || !digests.mark(digest(&writer, &rows, row))
@@ -59,7 +55,7 @@ pub(super) async fn mend(
         // A row that was written just now has another digest than before.
         let is_surplus =
             |of| digests.all.binary_search(&of).is_ok_and(|at| !digests.is_matched[at]);
-        let mut export = sites.standby.export(place).await?;
+        let mut export = sites.standby.export(copy).await?;
         while let Some(rows) = export.next_page().await? {
             let surplus = places(&rows, |row| is_surplus(digest(&writer, &rows, row)));
             writer.delete(&rows, &surplus).await?;

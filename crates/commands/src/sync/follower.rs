@@ -2,7 +2,7 @@
 
 use super::declaration::{self, Fit};
 use super::keeping::Gap;
-use super::site::{Place, Sites};
+use super::site::{Route, Sites};
 use super::state::{Copied, State};
 use super::writing::Writer;
 use super::{TICK, comparison};
@@ -27,16 +27,14 @@ pub(super) struct Follower {
     pub(super) state: Arc<State>,
     /// One is needed to compare all rows.
     pub(super) turns: Arc<Semaphore>,
-    pub(super) place: Place,
-    /// The number of the primary's collection.
-    pub(super) id: u32,
+    pub(super) route: Route,
     /// Whether it ends when it has caught up.
     pub(super) ends: bool,
 }
 
 pub(super) enum End {
     InStep,
-    /// The collection has lost its name, or the copy its cursor. The next survey goes on.
+    /// The copy needs another name, or has lost its cursor. The next survey goes on.
     Moved,
     /// The copy cannot be changed to the primary's declaration, and must be made anew.
     Unfit,
@@ -48,25 +46,30 @@ impl Follower {
             return self.follow(cursor.parse()?).await;
         }
         // Exports are too costly to begin anew every second.
-        if self.state.known().failures.contains_key(&self.place.to_string()) {
+        if self.state.known().failures.contains_key(&self.route.original.to_string()) {
             tokio::time::sleep(5 * TICK).await;
         }
         let turn = self.turns.acquire().await;
-        let spec = self.sites.primary.collection(&self.place).declaration().await?;
+        let spec = self.sites.primary.collection(&self.route.original).declaration().await?;
         if let Some(end) = self.declare(spec, &[]).await? {
             return Ok(end);
         }
         let gap = self.copy(|copy| copy.gap);
-        let Some(cursor) = comparison::mend(&self.sites, &self.place, self.id, gap).await? else {
+        let Some(cursor) = comparison::mend(&self.sites, &self.route, gap).await? else {
             return Ok(End::Moved);
         };
         drop(turn);
         self.copy(|copy| copy.cursor = Some(cursor.to_string()));
+        if self.route.copy != self.route.original {
+            return Ok(End::Moved);
+        }
         self.follow(cursor).await
     }
 
     async fn follow(&self, cursor: Cursor) -> Result<End> {
-        let (place, Sites { primary, standby, .. }) = (&self.place, &*self.sites);
+        let place = &self.route.original;
+        assert!(self.route.copy == *place, "a copy with a cursor gets its name first");
+        let Sites { primary, standby, .. } = &*self.sites;
         let (source, mut writer) =
             (primary.collection(place), Writer::new(standby.collection(place)).await?);
         let mut feed = source.changes().after(cursor).wait(TICK * u32::from(!self.ends));
@@ -82,7 +85,7 @@ impl Follower {
             let asked_us = SystemClock.unix_micros();
             let page = match feed.next_page().await {
                 Err(failure) if failure.earliest_us.is_some() => {
-                    if primary.has(place, self.id).await? {
+                    if primary.has(place, self.route.id).await? {
                         output::note(format_args!("{place}: all rows are compared: {failure}"));
                         self.lose_cursor(failure.earliest_us.unwrap_or_default());
                     }
@@ -126,13 +129,14 @@ impl Follower {
 
     /// Gives the copy a declaration. Returns an end if the task cannot go on with it.
     async fn declare(&self, spec: CollectionSpec, added: &[String]) -> Result<Option<End>> {
+        let Route { id, original, copy } = &self.route;
         // The old name of a collection may have become its alias.
-        if spec.name() != self.place.name || !self.sites.primary.has(&self.place, self.id).await? {
+        if spec.name() != original.name || !self.sites.primary.has(original, *id).await? {
             return Ok(Some(End::Moved));
         }
         let cursor = self.copy(|copy| copy.cursor.clone());
         let news = declaration::News { spec, added, cursor };
-        Ok(match declaration::follow(&self.sites.standby, &self.place, news).await? {
+        Ok(match declaration::follow(&self.sites.standby, copy, news).await? {
             Fit::Whole => None,
             Fit::NotItsRows => self.copy(|copy| {
                 copy.cursor.take()?;
@@ -144,6 +148,12 @@ impl Follower {
     }
 
     fn copy<T>(&self, with: impl FnOnce(&mut Copied) -> T) -> T {
-        with(self.state.known().copies.get_mut(&self.id).expect("it stays while its task runs"))
+        with(
+            self.state
+                .known()
+                .copies
+                .get_mut(&self.route.id)
+                .expect("it stays while its task runs"),
+        )
     }
 }

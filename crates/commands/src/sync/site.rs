@@ -25,6 +25,15 @@ pub(super) struct Place {
     pub(super) name: String,
 }
 
+/// A collection of the primary, and where its copy is. A new copy has another name until it has all rows.
+#[derive(Clone)]
+pub(super) struct Route {
+    /// The number of the original.
+    pub(super) id: u32,
+    pub(super) original: Place,
+    pub(super) copy: Place,
+}
+
 #[derive(Default)]
 pub(super) struct Catalogue {
     pub(super) databases: Vec<String>,
@@ -110,6 +119,12 @@ impl Place {
     /// The name under which the standby keeps what the primary has dropped. It fits 128 bytes.
     pub(super) fn kept(&self, number: u64) -> Self {
         Self { database: self.database.clone(), name: format!("{:.100}.kept-{number}", self.name) }
+    }
+
+    /// The name under which a new copy is filled. It fits too.
+    pub(super) fn partial(&self, number: u32) -> Self {
+        let name = format!("{:.100}.partial-{number}", self.name);
+        Self { database: self.database.clone(), name }
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) struct State {
 pub(super) struct Known {
     /// The ids of the primary and of the standby.
     clusters: Vec<String>,
-    /// By the number of the primary's collection.
+    /// By the number of the primary's collection. See also [`Known::retire`].
     pub(super) copies: BTreeMap<u32, Copied>,
     /// That of a sync from Postgres.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -59,6 +59,15 @@ pub(super) struct Copied {
     /// Why it has no cursor. A restart forgets that, which errs towards a clone.
     #[serde(skip)]
     pub(super) gap: Gap,
+}
+
+impl Known {
+    /// Treats a copy like that of a dropped collection, so that it serves until a new one needs its name.
+    /// Its key counts down from the top, which the numbers of a primary do not reach.
+    pub(super) fn retire(&mut self, id: u32) {
+        let copy = self.copies.remove(&id).expect("its task has just ended");
+        self.copies.insert(u32::MAX - copy.id, Copied { name: None, ..copy });
+    }
 }
 
 impl State {

@@ -2,14 +2,14 @@
 
 use super::follower::{End, Follower};
 use super::keeping::Gap;
-use super::site::{Catalogue, Place, Sites};
+use super::site::{Catalogue, Place, Route, Sites};
 use super::state::{Copied, State};
 use super::{Args, TICK, declaration};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
-use vicinal_client::{Cursor, Error};
+use vicinal_client::{Code, Cursor, Error};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 use vicinal_types::{Clock as _, SystemClock};
@@ -30,7 +30,7 @@ struct Survey<'a> {
 }
 
 struct Task {
-    place: Place,
+    route: Route,
     copy_id: u32,
     end: JoinHandle<vicinal_client::Result<End>>,
 }
@@ -121,18 +121,15 @@ impl Survey<'_> {
 
     /// Takes the tasks that have ended or have lost their copy. With `--once` it waits for all.
     async fn reap(&mut self) -> Result<(), Failure> {
-        let is_lost = |of: &Task| self.standby.collections.get(&of.place) != Some(&of.copy_id);
+        let is_lost = |of: &Task| self.standby.collections.get(&of.route.copy) != Some(&of.copy_id);
         self.tasks.extract_if(.., |_, task| is_lost(task)).for_each(|(_, task)| task.end.abort());
         let has_ended = |_: &u32, task: &mut Task| self.args.ends() || task.end.is_finished();
         for (id, task) in Vec::from_iter(self.tasks.extract_if(.., has_ended)) {
             match task.end.await.expect("a follower does not panic") {
                 Ok(End::InStep) => drop(self.done.insert(id)),
                 Ok(End::Moved) => {}
-                Ok(End::Unfit) => {
-                    self.vacate(&task.place).await?;
-                    self.state.known().copies.remove(&id);
-                }
-                Err(error) => self.note(Some(&task.place), Some(error.into()))?,
+                Ok(End::Unfit) => self.state.known().retire(id),
+                Err(error) => self.note(Some(&task.route.original), Some(error.into()))?,
             }
         }
         Ok(())
@@ -146,77 +143,119 @@ impl Survey<'_> {
         self.standby.collections.iter().find(|(_, id)| **id == copy_id).map(|(at, _)| at.clone())
     }
 
+    /// The number of the standby's collection at a name, if this sync has made it or taken it over.
+    fn copy_at(&self, place: &Place) -> Option<u32> {
+        let id = *self.standby.collections.get(place)?;
+        self.state.known().copies.values().any(|copy| copy.id == id).then_some(id)
+    }
+
+    /// The number of any other collection there.
+    fn stranger_at(&self, place: &Place) -> Option<u32> {
+        self.standby.collections.get(place).copied().filter(|_| self.copy_at(place).is_none())
+    }
+
     async fn start(&mut self, place: &Place, id: u32) -> Result<(), Failure> {
-        let own = self.copy(id).and_then(|copy| self.place_of(copy.id));
-        if own.as_ref() != Some(place) {
-            if !self.vacate(place).await? {
+        let own = match self.copy(id).and_then(|copy| self.place_of(copy.id)) {
+            Some(own) => own,
+            None => self.claim(place, id).await?,
+        };
+        let copy = self.copy(id).expect("it is claimed");
+        let mut route = Route { id, original: place.clone(), copy: own };
+        // Without a cursor it may lack rows, and must not pass for its original.
+        if route.copy != *place && copy.cursor.is_some() {
+            if !self.take_name(&route, &copy).await? {
                 return Ok(());
             }
-            // Aliases that the primary has dropped may hold the name, or hold the copy in its database.
-            let leaves = |of: &Place| Some(of) == own.as_ref() && of.database != place.database;
-            for (alias, _) in
-                self.standby.aliases.extract_if(.., |alias, of| alias == place || leaves(of))
-            {
-                self.sites.standby.database(&alias.database).drop_alias(&alias.name).await?;
-            }
-            match own {
-                Some(own) => self.rename(&own, place).await?,
-                None => self.claim(place, id).await?,
-            }
+            route.copy = place.clone();
         }
         let follower = Follower {
             sites: Arc::clone(&self.sites),
             state: Arc::clone(self.state),
             turns: Arc::clone(&self.turns),
-            place: place.clone(),
-            id,
+            route: route.clone(),
             ends: self.args.ends(),
         };
-        let (copy_id, end) = (self.standby.collections[place], tokio::spawn(follower.run()));
-        self.tasks.insert(id, Task { place: place.clone(), copy_id, end });
+        self.tasks.insert(id, Task { route, copy_id: copy.id, end: tokio::spawn(follower.run()) });
         Ok(())
+    }
+
+    /// Gives a copy the name of its original. False while another task still writes there.
+    async fn take_name(&mut self, route: &Route, copy: &Copied) -> Result<bool, Failure> {
+        let Route { original: place, copy: own, .. } = route;
+        if !self.vacate(place).await? {
+            return Ok(false);
+        }
+        // An application may have made its collection while the copy was filled.
+        if let Some(id) = self.stranger_at(place).filter(|_| !copy.is_whole) {
+            let rows = self.sites.standby.collection(place).describe().await?.rows;
+            if rows > 0 && !self.args.overwrite {
+                return Err(Failure::new(format!(
+                    "the standby has {rows} rows here that this sync did not copy, so the copy stays in {own}; rename that collection, or give --overwrite to put it aside"
+                )));
+            }
+            self.rename(place, &self.free_name(place, id)).await?;
+        }
+        // Aliases that the primary has dropped may hold the name, or hold the copy in its database.
+        let leaves = |of: &Place| of == own && of.database != place.database;
+        for (alias, _) in
+            self.standby.aliases.extract_if(.., |alias, of| alias == place || leaves(of))
+        {
+            self.sites.standby.database(&alias.database).drop_alias(&alias.name).await?;
+        }
+        self.rename(own, place).await?;
+        Ok(true)
     }
 
     /// Moves the copy of another collection away from a name. False while its task still writes there.
     async fn vacate(&mut self, place: &Place) -> Result<bool, Failure> {
-        if self.tasks.values().any(|task| task.place == *place) {
+        if self.tasks.values().any(|task| task.route.copy == *place) {
             return Ok(false);
         }
-        let is_copy = |id: &u32| self.state.known().copies.values().any(|copy| copy.id == *id);
-        if let Some(id) = self.standby.collections.get(place).copied().filter(is_copy) {
-            self.rename(place, &place.kept(id.into())).await?;
+        if let Some(id) = self.copy_at(place) {
+            self.rename(place, &self.free_name(place, id)).await?;
         }
         Ok(true)
+    }
+
+    /// Where a collection is put aside. After a fail-over, the other site's numbers have come here too.
+    fn free_name(&self, place: &Place, id: u32) -> Place {
+        let mut names = (u64::from(id)..u64::MAX).map(|number| place.kept(number));
+        names.find(|name| !self.standby.collections.contains_key(name)).expect("one is free")
     }
 
     async fn rename(&mut self, from: &Place, to: &Place) -> Result<(), Failure> {
         self.sites.standby.collection(from).move_to(&to.database, &to.name).await?;
         output::note(format_args!("{from}: the standby's copy is now named {to}"));
-        self.standby = self.sites.standby.catalogue(self.sites.database.as_deref()).await?;
+        let id = self.standby.collections.remove(from).expect("the survey has seen it");
+        self.standby.collections.insert(to.clone(), id);
+        for target in self.standby.aliases.values_mut().filter(|target| **target == *from) {
+            target.clone_from(to);
+        }
         Ok(())
     }
 
-    /// Makes or takes over a collection. The file names it before it gets its first row.
-    async fn claim(&mut self, place: &Place, id: u32) -> Result<(), Failure> {
-        let Sites { primary, standby, .. } = &*self.sites;
+    /// Makes or takes over a collection, and says where it is. The file names it before it gets its first row.
+    async fn claim(&mut self, place: &Place, id: u32) -> Result<Place, Failure> {
+        let mut partial = (id..u32::MAX).map(|number| place.partial(number));
+        let mut own = match self.stranger_at(place) {
+            Some(_) => place.clone(),
+            None => partial.find(|name| self.copy_at(name).is_none()).expect("one is free"),
+        };
         let mut cursor = None;
-        if self.standby.collections.contains_key(place) {
-            let rows = standby.collection(place).describe().await?.rows;
-            cursor = self.restored(place, rows).await?;
+        if self.stranger_at(&own).is_some() {
+            let rows = self.sites.standby.collection(&own).describe().await?.rows;
+            cursor = self.restored(&own, rows).await?;
             if rows > 0 && cursor.is_none() && !self.args.overwrite {
                 return Err(Failure::new(format!(
-                    "the standby has {rows} rows here that this sync did not copy; name the --snapshot that has exactly these, or give --overwrite to replace them"
+                    "the standby has {rows} rows in {own} that this sync did not copy; name the --snapshot that has exactly these, or give --overwrite to replace them"
                 )));
             }
         } else {
-            let spec =
-                declaration::for_standby(primary.collection(place).declaration().await?, place);
-            let made = standby.database(&place.database).create(spec.into()).await?;
-            self.standby.collections.insert(place.clone(), made);
+            own = self.create(place, own).await?;
         }
         let (name, in_step_us) = (Some(place.to_string()), SystemClock.unix_micros());
         let copy = Copied {
-            id: self.standby.collections[place],
+            id: self.standby.collections[&own],
             name,
             cursor,
             in_step_us,
@@ -224,7 +263,27 @@ impl Survey<'_> {
             gap: Gap::Unknown,
         };
         self.state.known().copies.insert(id, copy);
-        self.state.save()
+        self.state.save()?;
+        Ok(own)
+    }
+
+    /// Makes an empty copy, and says where it is. A key may have a right only to the original's name.
+    async fn create(&mut self, place: &Place, partial: Place) -> Result<Place, Failure> {
+        let original = self.sites.primary.collection(place).declaration().await?;
+        let client = self.sites.standby.database(&place.database);
+        let spec = |name: &Place| declaration::for_standby(original.clone(), name);
+        let mut own = partial;
+        let mut made = client.create(spec(&own).into()).await;
+        let is_denied = made.as_ref().is_err_and(|error| error.code() == Code::PermissionDenied);
+        if is_denied && !self.standby.collections.contains_key(place) {
+            made = Ok(client.create(spec(place).into()).await?);
+            output::note(format_args!(
+                "{place}: the standby's key may not make {own}, so readers see the copy while it is filled"
+            ));
+            own = place.clone();
+        }
+        self.standby.collections.insert(own.clone(), made?);
+        Ok(own)
     }
 
     /// The cursor of a collection in the snapshot, if it has so many rows there.

@@ -1,5 +1,7 @@
 //! `vicinal changes`, and `vicinal sync` between two servers.
 
+mod naming;
+
 use crate::embed::mock::Mock;
 use crate::export::everything;
 use crate::history::{load, load_expired, say};

@@ -10,12 +10,13 @@ use crate::standby::rows;
 #[test]
 fn a_standby_outlasts_a_split_and_kills_of_all_three_parties() {
     let (mut primary, mut standby) = (Rig::start(3, 1, &[]), Rig::start(1, 1, &[]));
+    say(standby.server(0), &format!("drop -c {COLLECTION} -y"));
     let from = [0, 1, 2].map(|node| primary.server(node).address()).join(",");
     let (to, state) = (standby.server(0).address(), standby.data(0).with_extension("json"));
     let line = format!("sync --from vicinal://{from} -A {to} --state {}", state.display());
     let start = || Starting::new(vicinal(line.split(' ').chain(["--http", "127.0.0.1:0"])));
     let (load, mut sync) = (Load::start(&primary), start());
-    sync.line_with("rows written").expect("the first copy");
+    sync.line_with("is now named").expect("the first copy");
     start().ended().says(&["another `vicinal sync`"]);
     declare(&primary, Rig::spec(COLLECTION, 2, 3));
     load.advance(20);
