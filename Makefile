@@ -27,7 +27,7 @@ NEED_ONE_IN = @case '$(ONE_IN)' in '' | 0* | *[!0-9]*) \
 RUNNER := $(LINTED) python3 -B tests/run.py
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build dist program check check-format check-tidy test test-changed t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel bench-wheel packages packages-check macos-check arm-check arm-packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program check check-format check-tidy test test-changed t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions drill fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel bench-wheel packages packages-check macos-check arm-check arm-packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -132,6 +132,9 @@ sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|
 	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
 		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 \
 		$(if $(BUGS),planted$(if $(FAR),_bugs_of_tiers),$(if $(FAR),far_)seeds_find_nothing $(if $(FAR),,a_split_survives))
+
+drill: program ## Mixes the manual's steps with disasters on two real servers: SEEDS=200 SEED=1
+	python3 -B tests/drill/drill.py $(TESTED) --seeds $(or $(SEEDS),200) --seed $(or $(SEED),1)
 
 partitions: program ## Breaks the network between three real servers, in namespaces: ROUNDS=12 SEED=1
 	tests/partitions/check.sh $(TESTED) --rounds $(or $(ROUNDS),12) --seed $(or $(SEED),1)
