@@ -157,6 +157,10 @@ history:
   # free than four times storage.disk_reserve_bytes, or than a tenth of the free space and
   # the past together.
   bytes: 0
+  # The feed needs the ids and shard keys of erased rows, to tell its readers of their deletes.
+  # false: they stay only in memory, and a restart ends the cursors that still need them.
+  # true: they stay on the disk for keep_s.
+  store_erased_ids: false
 
 # The store in which far collections keep their vectors, and the caches in front of it:
 # L1 in memory and L2 on SSD. Raft does not replicate far values: they are as safe as the store.

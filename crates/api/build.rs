@@ -3,7 +3,7 @@
 use prost::Message as _;
 use std::path::Path;
 
-const PROTOS: [&str; 11] = [
+const PROTOS: [&str; 12] = [
     "vicinal/v1/access.proto",
     "vicinal/v1/admin.proto",
     "vicinal/v1/cluster.proto",
@@ -13,6 +13,7 @@ const PROTOS: [&str; 11] = [
     "vicinal/v1/rows.proto",
     "vicinal/v1/search.proto",
     "vicinal/v1/snapshots.proto",
+    "vicinal/v1/standby.proto",
     "vicinal/v1/store.proto",
     "vicinal/v1/trials.proto",
 ];

@@ -36,6 +36,7 @@ const REASONS = [
   "MODEL_FAILED",
   "OUT_OF_REACH",
   "HISTORY_OFF",
+  "STANDBY",
 ] as const;
 
 /** A server that sends no fields names a limit by these phrases. The first match counts. */

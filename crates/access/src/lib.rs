@@ -51,7 +51,7 @@ pub use password::{PasswordHash, PasswordMemo, Passwords, SignIn};
 pub use principal::Principal;
 pub use profile::{Claims, Profile, claim_of_json};
 pub use refusal::Refusal;
-pub use registry::{Edits, Registry, RestoredAccess, Topic, check_name};
+pub use registry::{Edits, Mirrored, Registry, RestoredAccess, Topic, check_name};
 pub use reset::Reset;
 pub use scope::{Object, Scope};
 pub use secret::Secret;

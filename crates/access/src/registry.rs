@@ -2,10 +2,12 @@
 
 mod changes;
 mod format;
+mod mirror;
 mod notes;
 mod restore;
 mod sign_outs;
 
+pub use mirror::Mirrored;
 pub use notes::Topic;
 pub use restore::RestoredAccess;
 

@@ -44,6 +44,10 @@ pub struct ChangePage {
     pub added_columns: Vec<String>,
     /// The server's time when it began to read the page, in microseconds since 1970-01-01 UTC.
     pub time_us: i64,
+    /// The erasures since the page before. The deletes of their rows have come.
+    pub erasures: Vec<proto::Erasure>,
+    /// It changes with the collection's [notes](Client::notes). 0 if it never had any.
+    pub notes_version: u64,
 }
 
 /// What one write did, or a part of that.
@@ -129,6 +133,8 @@ impl Feed {
             declaration: page.declaration.and_then(|head| head.spec).map(CollectionSpec::whole),
             added_columns: page.added_columns,
             time_us: page.time_us,
+            erasures: page.erasures,
+            notes_version: page.notes_version,
         })
     }
 }

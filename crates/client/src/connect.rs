@@ -1,7 +1,7 @@
 //! The client, its settings, and the repetition of failed calls.
 
 mod connections;
-mod trace;
+mod headers;
 mod waits;
 
 use crate::credentials::Credentials;
@@ -19,7 +19,6 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
-use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::{Certificate, Identity};
 use tonic::{Code, Request, Response, Status};
 use vicinal_types::{RequestId, limits};
@@ -37,7 +36,7 @@ pub struct Client {
     database: String,
     pub(crate) timeout: Option<Duration>,
     write_timeout_ms: u32,
-    traceparent: Option<AsciiMetadataValue>,
+    headers: headers::Headers,
     pub(crate) consistency: proto::Consistency,
     pub(crate) balance: proto::Balance,
 }
@@ -344,9 +343,7 @@ impl Client {
         if let Some(nodes) = self.nodes() {
             nodes.address_to_cluster(request.metadata_mut());
         }
-        if let Some(traceparent) = &self.traceparent {
-            request.metadata_mut().insert("traceparent", traceparent.clone());
-        }
+        self.headers.add_to(request.metadata_mut());
         request
     }
 
@@ -576,7 +573,7 @@ impl ClientBuilder {
             database,
             timeout,
             write_timeout_ms: 0,
-            traceparent: None,
+            headers: headers::Headers::default(),
             consistency,
             balance,
         })

@@ -9,6 +9,7 @@ use crate::tenants::KeyValue;
 use crate::{convert, proto};
 use std::time::Duration;
 use vicinal_api::v1;
+use vicinal_types::Ids;
 
 /// A point in a collection's past.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,6 +139,29 @@ impl Collection {
     pub async fn erase_tenant(&self, key: impl Into<KeyValue>) -> Result<proto::EraseResponse> {
         let key = Some(convert::key(&key.into().0));
         self.erase_by(proto::EraseRequest { key, ..Default::default() }).await
+    }
+
+    /// Like [`erase`](Self::erase), but only the deleted versions of these rows have to go. With a shard
+    /// key, they are those of one tenant.
+    ///
+    /// # Errors
+    /// The same, and `INVALID_ARGUMENT` for none or more than 1,000.
+    pub async fn erase_rows(
+        &self,
+        ids: impl Into<Ids>,
+        key: Option<KeyValue>,
+    ) -> Result<proto::EraseResponse> {
+        let key = key.map(|key| convert::key(&key.0));
+        let ids = Some(convert::ids(ids.into()));
+        self.erase_by(proto::EraseRequest { key, ids, ..Default::default() }).await
+    }
+
+    /// Repeats an erasure of which the feed of this collection's original has told.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn repeat_erasure(&self, erasure: proto::Erasure) -> Result<proto::EraseResponse> {
+        self.erase_by(proto::EraseRequest { repeat: Some(erasure), ..Default::default() }).await
     }
 
     /// Like [`erase`](Self::erase), but only for the dropped collections of this name.

@@ -75,6 +75,7 @@ mod scroll;
 mod search;
 mod snapshots;
 mod spec;
+mod standby;
 mod store;
 mod tenants;
 mod trials;

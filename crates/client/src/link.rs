@@ -162,7 +162,7 @@ macro_rules! stubs {
 impl Link {
     stubs!(access: AccessStub, admin: AdminStub, cluster: ClusterStub, collections: CollectionsStub);
     stubs!(rows: RowsStub, search: SearchStub, snapshots: SnapshotsStub, store: StoreStub);
-    stubs!(history: HistoryStub, trials: TrialsStub);
+    stubs!(history: HistoryStub, standby: StandbyStub, trials: TrialsStub);
 
     /// The calls of snapshots that stream their progress.
     pub(crate) fn snapshot_jobs(self) -> SnapshotsClient<Channel> {

@@ -42,6 +42,10 @@ pub struct Args {
     #[arg(long, group = "start")]
     follow: bool,
 
+    /// Also print a line for each erasure, after the deletes of its rows.
+    #[arg(long)]
+    erasures: bool,
+
     /// The columns of written rows. Default: all.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = parse_name)]
     columns: Vec<String>,
@@ -99,7 +103,7 @@ async fn print_all(args: &Args, mut feed: Feed) -> Result<(), Failure> {
     let mut out = BufWriter::with_capacity(1 << 16, Shown::new(&file, output::is_terminal()));
     let passing = [Code::Unavailable, Code::DeadlineExceeded, Code::ResourceExhausted];
     loop {
-        let page = match feed.next_page().await {
+        let mut page = match feed.next_page().await {
             Err(failure) if args.follow && passing.contains(&failure.error.code()) => {
                 output::note(format_args!("waiting: {failure}"));
                 tokio::time::sleep(Duration::from_secs(1)).await;
@@ -107,6 +111,7 @@ async fn print_all(args: &Args, mut feed: Feed) -> Result<(), Failure> {
             }
             page => page.map_err(Failure::new)?,
         };
+        page.erasures.retain(|_| args.erasures);
         print(&mut out, &page).map_err(failed)?;
         if let Some(path) = &args.cursor_file {
             if file.metadata().map_err(failed)?.is_file() {
@@ -135,6 +140,10 @@ fn print(out: &mut impl Write, page: &ChangePage) -> io::Result<()> {
             write_object(out, &change.rows, row, &names)?;
             out.write_all(b"}\n")?;
         }
+    }
+    for erasure in &page.erasures {
+        let time = output::text(&Value::Timestamp(erasure.time_us));
+        writeln!(out, r#"{{"change":"erased","time":"{time}"}}"#)?;
     }
     out.flush()
 }

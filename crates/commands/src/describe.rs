@@ -11,13 +11,15 @@ pub(crate) use shards::shards_json;
 pub(crate) use vectors::multi;
 
 use crate::reading::print_missing;
+use crate::standby;
 use choices::{forecast_json, profile_json, queries_json};
 use serde_json::{Value, json};
 use shards::Reach;
 use values::spread_json;
 use vicinal_client::proto::{
     CalibrationPoint, CollectionSpec, Consistency, DescribeCollectionResponse, IdType, ReadOptions,
-    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, Tier, Tiering, VectorColumn,
+    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, StandbyRole, Tier, Tiering,
+    VectorColumn,
 };
 use vicinal_client::{
     ColumnIndex, ScalarType, column_index, default_value, default_vector, embedding, scalar_type,
@@ -62,7 +64,8 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         if args.local && args.target.connection.address.contains(',') {
             return Err(Failure::new("--local describes one node; give only its address"));
         }
-        let collection = args.target.connect().await?;
+        let client = args.target.connection.connect().await?;
+        let collection = client.collection(&args.target.collection);
         let described = if args.local {
             collection.describe_local().await
         } else {
@@ -73,8 +76,14 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         options.set_consistency(Consistency::Eventual);
         let counted = collection.count_with(None, options).await.ok();
         let missing_rows = counted.map_or_else(Vec::new, |counted| counted.missing_rows);
+        let role = standby::role_of(&client, args.target.connection.database()).await;
+        let role = role.unwrap_or_else(|failure| {
+            output::note(format_args!("warning: this server may be a standby: {failure}"));
+            None
+        });
+        let role = role.filter(|role| role.promoted_us == 0);
         if args.json {
-            return print_json(&described, &missing_rows);
+            return print_json(&described, &missing_rows, role.as_ref());
         }
         let reach = if args.local { Reach::Node } else { Reach::Cluster };
         if args.details {
@@ -82,6 +91,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         } else {
             print_summary(&described, reach)
         }?;
+        role.iter().map(standby::summary).try_for_each(output::sentence)?;
         print_missing(&missing_rows, output::Form::Text)
     })
 }
@@ -146,6 +156,7 @@ fn tier_line(tiering: &Tiering, far_bytes: u64) -> Option<String> {
 fn print_json(
     described: &DescribeCollectionResponse,
     missing_rows: &[String],
+    role: Option<&StandbyRole>,
 ) -> Result<(), Failure> {
     let spec = described.spec.clone().unwrap_or_default();
     let tiering = described.tiering.clone().unwrap_or_default();
@@ -169,6 +180,7 @@ fn print_json(
         "rows": described.rows,
         "fully_indexed": described.fully_indexed,
         "missing_rows": missing_rows,
+        "standby": role.map(standby::role_json),
         "log_bytes": described.log_bytes,
         "queries": described.queries.as_ref().map(queries_json),
         "aliases": described.aliases,

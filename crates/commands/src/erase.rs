@@ -4,8 +4,9 @@ use crate::confirmation::confirmed;
 use serde_json::json;
 use std::time::Duration;
 use vicinal_client::proto::EraseResponse;
-use vicinal_terminal::connection::{Target, block_on};
+use vicinal_terminal::connection::{Target, block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
+use vicinal_terminal::flags::split_ids;
 use vicinal_terminal::output::{self, Form};
 use vicinal_terminal::tenant::KeyArgs;
 
@@ -17,15 +18,21 @@ pub const EXAMPLES: &str = "\
 Examples:
   vicinal erase -c docs
   vicinal erase -c docs --key acme --yes
+  vicinal erase -c docs --key acme 7 8
   vicinal erase -c docs --dropped
 
-Live rows stay. Earlier writes and drops can no longer be taken back. Every node must be up.";
+Live rows stay. What is erased can no longer be brought back, nor can any drop of that name.
+Every node must be up.";
 
 /// The arguments of `vicinal erase`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(flatten)]
     target: Target,
+
+    /// Erase only the deleted and replaced versions of these rows.
+    #[arg(value_name = "ID", allow_negative_numbers = true, conflicts_with = "dropped")]
+    ids: Vec<String>,
 
     #[command(flatten)]
     key: KeyArgs,
@@ -49,10 +56,8 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let collection = args.target.connect().await?;
         let (name, tenant) = (collection.name(), args.key.ask(&collection).await?);
         let what = match &tenant {
-            Some(tenant) => format!(
-                "the deleted rows of tenant {}, the past of its whole shard up to them, and all drops",
-                tenant.key
-            ),
+            _ if !args.ids.is_empty() => "the past of these rows, and all drops".to_owned(),
+            Some(tenant) => format!("the past of tenant {}, and all drops", tenant.key),
             None if args.dropped => "the drops".to_owned(),
             None => "the deleted rows, the past and the drops".to_owned(),
         };
@@ -61,6 +66,12 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             return Ok(());
         }
         let erased = match tenant {
+            _ if !args.ids.is_empty() => {
+                let spec = collection.describe().await?.spec.unwrap_or_default();
+                let ids = parse_ids(&split_ids(&args.ids, &spec), &spec)?;
+                with_progress(collection.erase_rows(ids, tenant.map(|tenant| tenant.key.into())))
+                    .await
+            }
             Some(tenant) => with_progress(collection.erase_tenant(tenant.key)).await,
             None if args.dropped => with_progress(collection.erase_dropped()).await,
             None => with_progress(collection.erase()).await,

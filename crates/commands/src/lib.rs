@@ -29,6 +29,7 @@ pub mod list;
 pub mod rename;
 pub mod scroll;
 pub mod search;
+pub mod standby;
 pub mod stats;
 pub mod sync;
 pub mod tenants;

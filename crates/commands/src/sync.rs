@@ -5,17 +5,24 @@
 //!
 //! A table of Postgres is followed by `vicinal-import`, with the same state and metrics.
 
+mod beside;
 mod comparison;
 mod declaration;
+mod erasing;
 mod follower;
 mod keeping;
 mod metrics;
+mod owning;
+mod role;
 mod sight;
 mod site;
 mod state;
 mod survey;
+mod switching;
 mod table;
 mod writing;
+
+pub(crate) use switching::{SwitchArgs, Switched, switch_over};
 
 use crate::changes::until_signal;
 use site::{Site, Sites};
@@ -24,6 +31,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use survey::Options;
 use vicinal_import::follow::{Aim, Job, TableArgs};
 use vicinal_terminal::connection::{Connection, block_on};
 use vicinal_terminal::credentials::SourceCredentials;
@@ -39,8 +47,8 @@ Examples:
   vicinal sync --from postgres://app@db/shop --table docs -c docs
   vicinal sync --from postgres://app@db/shop --table docs -c docs --text body --embed mini
   vicinal sync --from postgres://app@db/shop --table docs -c docs --remove
-  vicinal sync --from vicinal://primary:7878 -A standby:7878 --state standby.json
-  vicinal sync --from vicinal://a:7878,b:7878,c:7878 --state standby.json --http 127.0.0.1:7880
+  vicinal sync --from vicinal://primary:7878 -A standby:7878 --standby
+  vicinal sync --from vicinal://a:7878,b:7878,c:7878 --standby --access --http 127.0.0.1:7880
   vicinal sync --from vicinal://primary:7878 -A standby:7878 --check";
 
 /// The arguments of `vicinal sync`.
@@ -56,8 +64,16 @@ pub struct Args {
     table: TableArgs,
 
     /// The file that keeps the cursors, and which collections are copies [default for a table: COLLECTION.sync.json].
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["check", "table"])]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["check", "table", "standby"])]
     state: Option<PathBuf>,
+
+    /// Give the server at --address the role of a standby: it keeps the cursors, and refuses the writes of others.
+    #[arg(long, conflicts_with = "table")]
+    standby: bool,
+
+    /// Also replace the standby's users, keys and roles by the primary's. Both keys must be an admin's.
+    #[arg(long, requires = "standby", conflicts_with = "database")]
+    access: bool,
 
     /// End when the copy has caught up, or at the first failure.
     #[arg(long)]
@@ -118,28 +134,78 @@ pub fn run(args: &Args) -> Result<(), Failure> {
     } else if args.remove || args.table.table.is_some() {
         return Err(Failure::new("--table and --remove need --from postgres://USER@HOST/DATABASE"));
     }
-    let primary = addresses(&args.from)?;
-    let Some(path) = args.state.as_ref().filter(|_| !args.check) else {
-        return block_on(async { comparison::check(&connect(args, &primary).await?).await });
+    let reach = Reach {
+        primary: addresses(&args.from)?,
+        connection: &args.connection,
+        source: &args.source,
+        waits: !args.ends(),
     };
-    let state = Arc::new(State::open(path)?);
-    let follow = async { survey::run(args, connect(args, &primary).await?, &state).await };
+    if args.check {
+        return block_on(async { comparison::check(&reach.connect().await?, args.access).await });
+    }
+    let state = Arc::new(args.state.as_deref().map(State::open).transpose()?.unwrap_or_default());
+    let count = block_on(follow(args, &reach, &state))?;
+    count.map_or(Ok(()), |count| output::line(format_args!("{count} collections are in step")))
+}
+
+/// Returns the number of collections that have caught up, unless a signal has ended it.
+async fn follow(
+    args: &Args,
+    reach: &Reach<'_>,
+    state: &Arc<State>,
+) -> Result<Option<usize>, Failure> {
+    let mut connected = None;
+    let mut count = None;
+    let copy = async {
+        let sites = reach.connect().await?;
+        state.bind(&sites)?;
+        let options = args.options();
+        owning::check_roles(&sites, state, &options).await?;
+        let sites =
+            &*connected.insert(Arc::new(if args.standby { sites.with_role() } else { sites }));
+        count = Some(owning::follow(sites, state, options).await?);
+        Ok(())
+    };
     let work = async {
         tokio::select! {
-            outcome = follow => outcome,
-            outcome = metrics::serve(args.http, &state) => outcome,
-            outcome = state.keep_saving() => outcome,
+            outcome = copy => outcome,
+            outcome = metrics::serve(args.http, state) => outcome,
             outcome = state.keep_reporting() => outcome,
         }
     };
-    let outcome = if args.ends() { block_on(work) } else { block_on(until_signal(work)) };
-    outcome.and(state.save())
+    let outcome = if args.ends() { work.await } else { until_signal(work).await };
+    let Some(sites) = connected else { return outcome.map(|()| None) };
+    let stored = role::store_last(&sites, state).await;
+    // After a signal, a cursor that is not stored only costs a repeat.
+    outcome.and(if args.standby && !args.ends() { Ok(()) } else { stored }).map(|()| count)
 }
 
 impl Args {
     fn ends(&self) -> bool {
         self.once || self.check || self.repair
     }
+
+    fn options(&self) -> Options {
+        Options {
+            ends: self.ends(),
+            repairs: self.repair,
+            overwrites: self.overwrite,
+            has_role: self.standby,
+            has_access: self.access,
+            snapshot: self.snapshot.clone(),
+            store: self.store.clone().unwrap_or_default(),
+        }
+    }
+}
+
+/// How to connect to both sites.
+struct Reach<'a> {
+    /// Its addresses.
+    primary: String,
+    connection: &'a Connection,
+    source: &'a SourceCredentials,
+    /// Whether it waits for a site that is away.
+    waits: bool,
 }
 
 /// The addresses in a URL, as a client takes them. No error shows the URL, which may hold a secret.
@@ -158,35 +224,39 @@ fn addresses(url: &str) -> Result<String, Failure> {
     }
 }
 
-async fn connect(args: &Args, primary: &str) -> Result<Sites, Failure> {
-    let Connection { address, database, compress, credentials } = &args.connection;
-    let from = args.source.builder(credentials)?;
-    let from = if *compress { from.compress() } else { from };
-    let (to, mut said) = (args.connection.builder()?, String::new());
-    loop {
-        let (first, second) =
-            tokio::join!(Site::connect(&from, primary), Site::connect(&to, address));
-        // A server's own advice names the flags that are the standby's here.
-        let site = if first.is_err() {
-            "the primary, whose flags begin with --from"
-        } else {
-            "the standby"
-        };
-        match first.and_then(|primary| Ok((primary, second?))) {
-            Err(error) if error.code() == vicinal_client::Code::Unavailable && !args.ends() => {
-                if std::mem::replace(&mut said, error.to_string()) != said {
-                    output::note(format_args!("waiting: {error}"));
+impl Reach<'_> {
+    async fn connect(&self) -> Result<Sites, Failure> {
+        let Connection { address, database, compress, credentials } = self.connection;
+        let from = self.source.builder(credentials)?;
+        let from = if *compress { from.compress() } else { from };
+        let (to, mut said) = (self.connection.builder()?, String::new());
+        loop {
+            let (first, second) =
+                tokio::join!(Site::connect(&from, &self.primary), Site::connect(&to, address));
+            // A server's own advice names the flags that are the standby's here.
+            let site = if first.is_err() {
+                "the primary, whose flags begin with --from"
+            } else {
+                "the standby"
+            };
+            match first.and_then(|primary| Ok((primary, second?))) {
+                Err(error) if error.code() == vicinal_client::Code::Unavailable && self.waits => {
+                    if std::mem::replace(&mut said, error.to_string()) != said {
+                        output::note(format_args!("waiting: {error}"));
+                    }
+                    tokio::time::sleep(TICK).await;
                 }
-                tokio::time::sleep(TICK).await;
-            }
-            Err(error) => return Err(Failure::new(format!("{site}: {}", Failure::from(error)))),
-            Ok((primary, standby)) if primary.id == standby.id => {
-                return Err(Failure::new(
-                    "--from and --address lead to the same cluster; give the standby as --address",
-                ));
-            }
-            Ok((primary, standby)) => {
-                return Ok(Sites { primary, standby, database: database.clone() });
+                Err(error) => {
+                    return Err(Failure::new(format!("{site}: {}", Failure::from(error))));
+                }
+                Ok((primary, standby)) if primary.id == standby.id => {
+                    return Err(Failure::new(
+                        "--from and --address lead to the same cluster; give the standby as --address",
+                    ));
+                }
+                Ok((primary, standby)) => {
+                    return Ok(Sites::new(primary, standby, database.clone()));
+                }
             }
         }
     }

@@ -128,12 +128,13 @@ fn agrees(counted: &UndoResponse, name: &str) -> Result<bool, Failure> {
 }
 
 fn print(done: &UndoResponse, since: Option<Moment>, args: &Args) -> Result<(), Failure> {
-    let UndoResponse { restored, removed, skipped, positions, began_us, .. } = done;
+    let UndoResponse { restored, removed, skipped, positions, began_us, warnings, .. } = done;
     if args.json {
         let since_us = if let Some(Moment::At(micros)) = since { Some(micros) } else { None };
         return output::json(&json!({
             "restored": restored, "removed": removed, "skipped": skipped, "dry_run": args.dry_run,
             "session": session_text(positions), "began_us": began_us, "since_us": since_us,
+            "warnings": warnings,
         }));
     }
     let [old, new, later] = [*restored, *removed, *skipped].map(output::count);
@@ -141,6 +142,7 @@ fn print(done: &UndoResponse, since: Option<Moment>, args: &Args) -> Result<(), 
     output::note(format_args!(
         "{old} rows {would}restored, {new} removed, {later} skipped as changed since"
     ));
+    warnings.iter().for_each(|text| output::note(format_args!("warning: {text}")));
     Ok(())
 }
 

@@ -210,6 +210,8 @@ pub struct HistoryConfig {
     pub keep_s: u64,
     /// The most that they take on this node; 0: until the disk runs short.
     pub bytes: u64,
+    /// Whether the feed keeps the ids and shard keys of erased rows on the disk, and not in memory.
+    pub store_erased_ids: bool,
 }
 
 /// The search pool.
@@ -375,7 +377,7 @@ impl Default for StorageConfig {
 
 impl Default for HistoryConfig {
     fn default() -> Self {
-        Self { keep_s: 24 * 60 * 60, bytes: 0 }
+        Self { keep_s: 24 * 60 * 60, bytes: 0, store_erased_ids: false }
     }
 }
 

@@ -32,10 +32,13 @@ pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use shards::{Member, Moments, Shards};
 pub(crate) use state::{
     Birth, CatalogueCommand, CatalogueOutcome, ClusterCommand, Copies, CopiesChange,
-    DatabaseCommand, Duty, Entry, FIRST_NODE, Keeper, Place, Rename, RenewalStep, ReplicaEntry,
-    Restored, ShardChange, SplitStep, State,
+    DatabaseCommand, Duty, ERASURES, Entry, ErasureCommand, FIRST_NODE, Keeper, Origins, Place,
+    Rename, RenewalStep, ReplicaEntry, Restored, STANDBY, ShardChange, SplitStep, State,
 };
-pub use state::{NotesChange, Secrets};
+pub use state::{
+    ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy, StandbyProgress,
+    StandbyStep,
+};
 
 use crate::options::EngineOptions;
 use crate::peers::Peers;

@@ -4,6 +4,7 @@ mod by_hand;
 
 pub use by_hand::EngineThread;
 
+use crate::admissions::Admissions;
 use crate::branches::Branches;
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::cluster::{Cluster, Keeper, start_splitter};
@@ -55,6 +56,7 @@ struct Inner {
 
     /// They empty the caches of other parts of the process. Rank: a leaf.
     erasers: parking_lot::Mutex<Vec<Box<dyn Fn() + Send>>>,
+    admissions: Admissions,
     is_closed: AtomicBool,
     _lock: DirLock,
 }
@@ -118,6 +120,7 @@ impl Engine {
             splitter,
             upkeep,
             erasers: Default::default(),
+            admissions: Admissions::default(),
             is_closed: AtomicBool::new(false),
             _lock: lock,
         };
@@ -128,6 +131,10 @@ impl Engine {
     /// not sealed yet come back from the log.
     pub fn close(&self) {
         self.inner.close();
+    }
+
+    pub(crate) fn admissions(&self) -> &Admissions {
+        &self.inner.admissions
     }
 
     /// Why writes are refused until a restart, if they are.

@@ -41,6 +41,7 @@
 //! ```
 
 mod admin;
+mod admissions;
 mod branches;
 mod catalogue;
 mod cluster;
@@ -79,8 +80,12 @@ pub use admin::snapshot::{
 };
 pub use admin::store::{DamagedObject, NodeWarmed, StoreVerification};
 pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
+pub use admissions::Admitted;
 pub use branches::SnapshotNotice;
-pub use catalogue::{AccessRecords, NotesChange, Secrets, TextChange};
+pub use catalogue::{
+    AccessRecords, ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy,
+    StandbyProgress, StandbyStep, TextChange,
+};
 pub use engine::{Engine, EngineThread};
 pub use handle::CollectionHandle;
 pub use handle::terms::{KeyQuota, Terms};
@@ -139,13 +144,13 @@ pub use vicinal_segment::columns::IdRef;
 pub use vicinal_segment::columns::{multi, sparse};
 pub use vicinal_segment::key_ref;
 pub use vicinal_segment::{
-    AnswerMemory, Cohort, MemoryOptions, NameRef, Pressure, RowName, SearchMemory,
+    AnswerMemory, Cohort, MemoryOptions, NameRef, Pressure, RowName, RowNames, SearchMemory,
 };
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{
-    Copies, DeviceFigures, DeviceOptions, FileRole, JobKind, Jobs, Missing, RecallDrift, Selection,
-    Space, Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
+    Copies, DeviceFigures, DeviceOptions, ErasureScope, FileRole, JobKind, Jobs, Missing,
+    RecallDrift, Selection, Space, Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };
 pub use vicinal_storage::taken_bytes;
 pub use vicinal_text::{Analyser, Language, Lexicon, Reading};

@@ -114,6 +114,8 @@ pub struct HistoryOptions {
     pub keep: Duration,
     /// Their most on this node; 0: as many as the disk can spare.
     pub bytes: u64,
+    /// Whether the feed keeps the ids and shard keys of erased rows on the disk, and not in memory.
+    pub stores_erased_ids: bool,
 }
 
 /// When sealed segments are merged.
@@ -157,7 +159,11 @@ impl EngineOptions {
             log_max_bytes: 1024 * 1024 * 1024,
             log_cache_bytes: 32 * 1024 * 1024,
             disk_reserve_bytes: 512 * 1024 * 1024,
-            history: HistoryOptions { keep: Duration::from_secs(86_400), bytes: 0 },
+            history: HistoryOptions {
+                keep: Duration::from_secs(86_400),
+                bytes: 0,
+                stores_erased_ids: false,
+            },
             verify_every: Duration::from_secs(7 * 86_400),
             memory: MemoryOptions::default(),
             tiering: TierOptions::default(),

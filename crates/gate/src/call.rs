@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 use vicinal_access::{Caller, Object, Principal, Right, Scope};
 use vicinal_api::v1;
-use vicinal_engine::{AnswerMemory, Cohort, CollectionHandle, Engine, KeyQuota, Terms};
+use vicinal_engine::{Admitted, AnswerMemory, Cohort, CollectionHandle, Engine, KeyQuota, Terms};
 use vicinal_filter::RowFilter;
 use vicinal_observe::Tag;
 use vicinal_types::{Cancel, Clock, Error, NodeId, Phase, Result, ShardId, check_object_name};
@@ -45,6 +45,8 @@ pub struct Context {
     pub answer: OnceLock<AnswerMemory>,
     /// The caller's rights, if they changed while this node caught up with the cluster.
     pub(crate) renewed: OnceLock<Box<Principal>>,
+    /// Set once it may change a database. A new role of the server waits for it.
+    pub(crate) admitted: OnceLock<Admitted>,
     pub(crate) turns: Arc<Turns>,
     pub _permit: Option<OwnedSemaphorePermit>,
 }
@@ -149,6 +151,16 @@ impl Call {
             journal: Some(Arc::clone(&record.journal)),
             ..Terms::default()
         }))
+    }
+
+    /// Lets the request change a database. Call it after the check of the rights.
+    ///
+    /// # Errors
+    /// `Invalid` on a standby, unless its sync has sent the request. Elsewhere if a former one has.
+    pub fn admit_change(&self, engine: &Engine, database: &str) -> Result<()> {
+        let admitted = engine.admit_change(database, self.record().sync)?;
+        self.context.admitted.get_or_init(|| admitted);
+        Ok(())
     }
 
     fn cohort(&self) -> Cohort {

@@ -345,6 +345,7 @@ impl Gate {
             charge: Arc::new(Charge::new(budget)),
             answer: OnceLock::new(),
             renewed: OnceLock::new(),
+            admitted: OnceLock::new(),
             turns: Arc::clone(&self.turns),
             _permit: permit,
         }))

@@ -32,6 +32,9 @@ use views::Listed;
 
 const TRACE_STATE: HeaderName = HeaderName::from_static("tracestate");
 
+/// The token of a standby's sync, in decimal digits.
+const SYNC: HeaderName = HeaderName::from_static("vicinal-sync");
+
 /// Starts records and receives them at their end.
 pub struct Records {
     /// The audit log.
@@ -69,6 +72,8 @@ pub struct Record {
     /// Guards the facts. Rank: a leaf.
     pub facts: Mutex<Facts>,
     pub trace: Trace,
+    /// Set if a sync has sent the request: its token, or 0 if it has none.
+    pub sync: Option<u64>,
     records: Arc<Records>,
 }
 
@@ -188,6 +193,7 @@ impl Records {
             collection: OnceLock::new(),
             facts: Mutex::new(Facts::of(headers)),
             trace: Trace::of(headers, id),
+            sync: headers.get(SYNC).and_then(|token| token.to_str().ok()?.parse().ok()),
             records: Arc::clone(self),
         }
     }

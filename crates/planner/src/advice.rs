@@ -12,6 +12,7 @@ mod cluster;
 mod collections;
 mod node;
 mod searches;
+mod standby;
 mod tiers;
 
 #[cfg(test)]
@@ -19,7 +20,7 @@ mod tests;
 
 pub use evidence::{
     ClusterSigns, CollectionSigns, Evidence, MemberSigns, Moment, NodeSigns, PoorIndex, ShardSigns,
-    TierSigns,
+    StandbySigns, TierSigns,
 };
 pub use finding::{Finding, Gain, Priority, Unit};
 pub use workload::{Habits, MissingIndex, Searches, Tail, Workload};
@@ -28,6 +29,7 @@ pub use workload::{Habits, MissingIndex, Searches, Tail, Workload};
 pub fn examine(evidence: &Evidence) -> Vec<Finding> {
     let all = [
         searches::findings(evidence),
+        standby::findings(evidence),
         tiers::findings(evidence),
         clients::findings(evidence),
         node::findings(evidence),

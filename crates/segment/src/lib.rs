@@ -69,7 +69,7 @@ pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
 pub use sealed::{
     BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory, IndexRef, PartialIndex,
     ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, Written, dropped,
-    write_segment,
+    read_names, write_names, write_segment,
 };
 pub use search::{FarSearch, Question, SegmentPlan, Shortfall, Target};
 pub use slots::slots_of;

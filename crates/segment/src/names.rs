@@ -80,6 +80,20 @@ impl Rows {
         self.scalars(self.key?)
     }
 
+    /// A copy of the ids, shard keys and versions of some rows, without any other value.
+    #[must_use]
+    pub fn names_of(&self, rows: &[u32]) -> Self {
+        let keys = self.keys().map(|keys| crate::columns::take(keys, rows));
+        Self {
+            ids: crate::columns::take(&self.ids, rows),
+            versions: self.versions.take(rows),
+            vectors: Vec::new(),
+            scalars: self.key.zip(keys).into_iter().collect(),
+            far: None,
+            key: self.key,
+        }
+    }
+
     /// The name of a row.
     #[inline]
     pub fn name(&self, row: u32) -> NameRef<'_> {

@@ -9,7 +9,7 @@ mod runs;
 mod scalar_indexes;
 mod stored_index;
 
-pub use format::{Dropped, Written, dropped, write_segment};
+pub use format::{Dropped, Written, dropped, read_names, write_names, write_segment};
 pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth};
 pub use part::{Downloaded, SegmentPart};
 pub use scalar_indexes::ScalarIndexes;

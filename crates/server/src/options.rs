@@ -61,8 +61,7 @@ pub(crate) fn engine_options(
     options.log_cache_bytes = config.storage.log_cache_bytes;
     options.disk_reserve_bytes = config.storage.disk_reserve_bytes;
     options.verify_every = Duration::from_secs(config.storage.verify_s);
-    let keep = Duration::from_secs(config.history.keep_s);
-    options.history = HistoryOptions { keep, bytes: config.history.bytes };
+    options.history = history_options(config);
     options.answer_bytes_max = config.limits.message_bytes;
     options.memory = memory(config);
     options.quotas = config.quotas.clone();
@@ -76,5 +75,13 @@ fn memory(config: &Config) -> MemoryOptions {
         limit_bytes: config.memory.limit_bytes,
         slow_percent: config.memory.slow_percent,
         refuse_percent: config.memory.refuse_percent,
+    }
+}
+
+fn history_options(config: &Config) -> HistoryOptions {
+    HistoryOptions {
+        keep: Duration::from_secs(config.history.keep_s),
+        bytes: config.history.bytes,
+        stores_erased_ids: config.history.store_erased_ids,
     }
 }

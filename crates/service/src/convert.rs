@@ -28,6 +28,7 @@ mod search;
 mod snapshots;
 mod sparse;
 mod stages;
+mod standby;
 mod tenants;
 mod texts;
 mod tiers;
@@ -52,8 +53,8 @@ pub(crate) use digest::{Digest, bind_id};
 pub(crate) use explain::explanation_out;
 pub use filter::filter_in;
 pub(crate) use history::{
-    FEED_PAGE_BYTES_MAX, changes_in, changes_out, drop_out, history_out, micros_out, moment_in,
-    row_filter_out, undo_in, verified_replica_out,
+    FEED_PAGE_BYTES_MAX, changes_in, changes_out, drop_out, erased_rows_in, erasure_in,
+    erasure_out, history_out, micros_out, moment_in, row_filter_out, undo_in, verified_replica_out,
 };
 pub(crate) use hits::{found_out, part_hits_in, recall_in, recall_out};
 pub(crate) use inquiry::{Found, Inquiry};
@@ -72,6 +73,7 @@ pub(crate) use snapshots::{
     restored_out, verified_out,
 };
 pub(crate) use stages::{tree_explanation_out, trees_out};
+pub(crate) use standby::{standby_out, standby_progress_in};
 pub(crate) use tenants::{key_in, key_of, keyed, keys_out, list_tenants_in, names_of, tenant_out};
 pub(crate) use texts::{analysis_out, text_index_in};
 pub(crate) use tiers::{level_out, tier_stats_out, verification_out, warmed_out};

@@ -22,6 +22,7 @@ mod reads;
 mod routes;
 mod snapshot_rights;
 mod snapshots;
+mod standby;
 mod store;
 mod writes;
 

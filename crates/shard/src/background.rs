@@ -4,6 +4,7 @@ use crate::build_meter::BuildMeter;
 use crate::checks::Checks;
 use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
+use crate::erased::ErasedNames;
 use crate::rush::Rush;
 use crate::transfers::{self, Transfers};
 use arc_swap::ArcSwap;
@@ -164,6 +165,8 @@ pub struct Background {
     checks: Checks,
     /// Whether writes are being refused.
     pub rush: Rush,
+    /// What the feed knows of erased rows.
+    pub erased_names: ErasedNames,
     /// Whether some shard audits its far segments.
     pub(crate) is_auditing_far: Arc<AtomicBool>,
     pools: Arc<Pools>,
@@ -215,6 +218,7 @@ impl Background {
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             meter: BuildMeter::new(options.threads),
             rush: Rush::default(),
+            erased_names: ErasedNames::default(),
             is_auditing_far: Arc::default(),
             checks: Checks::new(options.threads),
             pools,

@@ -17,7 +17,7 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The document features that this program supports.
-const FEATURES: [Feature; 17] = [
+const FEATURES: [Feature; 18] = [
     ACCESS,
     VECTOR_OPTIONS,
     SHARDS,
@@ -35,7 +35,11 @@ const FEATURES: [Feature; 17] = [
     TRUNCATED,
     TEXT_SETTINGS,
     HISTORY_GRANTS,
+    STANDBY,
 ];
+
+/// An older program would take everybody's writes.
+pub const STANDBY: Feature = Feature { feature: "the role of a standby", since: "0.36.0" };
 
 /// An older program could not read such a role.
 pub const HISTORY_GRANTS: Feature = Feature { feature: "grants with history", since: "0.36.0" };

@@ -18,6 +18,7 @@ pub mod command;
 mod devices;
 mod disk_room;
 pub mod document;
+mod erased;
 mod findings;
 #[cfg(test)]
 mod released_texts;
@@ -33,15 +34,16 @@ pub use background::{
 pub use checks::{Checks, Suspect};
 pub use devices::{Answer, Bid, DeviceFigures, DeviceOptions, Devices, Job, Probes};
 pub use disk_room::{DiskRoom, DiskShare};
+pub use erased::{ErasedNames, ErasureScope};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 pub use rush::Rush;
 pub use shard::{
     Applied, AskedFor, Branch, Build, Deletions, Entered, FeedMark, Files, Footprint, Fork,
     Forking, Indexes, Learning, Lineage, ListedChange, Listing, ListingScope, LoggedSchema, Merges,
     Moment, PassedSplit, PastFigures, PinnedShard, RecallDrift, RecordedQuery, RemotePin,
-    RemoteShard, Replicas, Reply, Reversal, RowPlace, Settings, Shadow, Shard, ShardFiles,
-    ShardLog, ShardOptions, Space, StagedSegment, Step, Undone, Verified, WriteKind, WriteNote,
-    applied, check_staged, fork_folder, has_manifest, install, is_of_far_segments,
+    RemoteShard, Replicas, Reply, Reversal, RowPlace, Settings, Shadow, Shard, ShardErasure,
+    ShardFiles, ShardLog, ShardOptions, Space, StagedSegment, Step, Undone, Verified, WriteKind,
+    WriteNote, applied, check_staged, fork_folder, has_manifest, install, is_of_far_segments,
     is_of_long_texts, is_of_replicas, last_schema, packs_of_state, params_of, staged_names,
     take_splits, with_copied_packs, write_empty_manifest,
 };

@@ -38,9 +38,9 @@ mod write;
 pub use checking::Verified;
 pub use files::{
     Branch, FeedMark, Files, Lineage, ListedChange, Listing, ListingScope, LoggedSchema, Moment,
-    PassedSplit, PastFigures, PinnedShard, RemotePin, RemoteShard, Reversal, ShardFiles,
-    StagedSegment, Step, Undone, applied, check_staged, fork_folder, has_manifest, install,
-    is_of_far_segments, is_of_long_texts, is_of_replicas, last_schema, packs_of_state,
+    PassedSplit, PastFigures, PinnedShard, RemotePin, RemoteShard, Reversal, ShardErasure,
+    ShardFiles, StagedSegment, Step, Undone, applied, check_staged, fork_folder, has_manifest,
+    install, is_of_far_segments, is_of_long_texts, is_of_replicas, last_schema, packs_of_state,
     staged_names, take_splits, with_copied_packs, write_empty_manifest,
 };
 pub use idleness::Footprint;

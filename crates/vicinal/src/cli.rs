@@ -8,7 +8,7 @@ use vicinal_admin::{profile, slow, snapshot, store, top, warm};
 use vicinal_commands::{
     aggregate, alias, analyze, apply, changes, clone, count, databases, delete, describe, drop,
     embed, erase, eval, explain, export, flush, get, health, history, list, rename, scroll, search,
-    stats, sync, tenants, undo, undrop, update,
+    standby, stats, sync, tenants, undo, undrop, update,
 };
 use vicinal_import::{import, inspect};
 use vicinal_terminal::failure::Failure;
@@ -61,7 +61,7 @@ const GROUPS: [(&str, &[&str]); 9] = [
     ),
     ("History", &["history", "changes", "undo", "undrop", "clone", "erase"]),
     ("Watch", &["health", "stats", "top", "slow", "doctor", "profile"]),
-    ("Operate", &["snapshot", "sync", "store", "cluster", "verify"]),
+    ("Operate", &["snapshot", "sync", "standby", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
     ("Measure", &["size", "tune", "bench", "machine", "calibrate"]),
 ];
@@ -175,6 +175,10 @@ enum Command {
     /// Keep rows in step with a table of Postgres, or with another cluster.
     #[command(after_help = sync::EXAMPLES)]
     Sync(sync::Args),
+
+    /// Show a standby, promote it, or switch the two sites over.
+    #[command(subcommand, after_help = standby::EXAMPLES)]
+    Standby(standby::Command),
 
     /// Take back a write, or all writes since a moment.
     #[command(after_help = undo::EXAMPLES)]
@@ -354,6 +358,7 @@ impl Cli {
             Command::History(args) => history::run(&args),
             Command::Changes(args) => changes::run(&args),
             Command::Sync(args) => sync::run(&args),
+            Command::Standby(command) => standby::run(&command),
             Command::Undo(args) => undo::run(&args),
             Command::Undrop(args) => undrop::run(&args),
             Command::Clone(args) => clone::run(&args),

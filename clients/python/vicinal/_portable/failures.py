@@ -24,7 +24,7 @@ _PROXY_CODES = {
 }
 REASONS = (
     *("OTHER", "OVERLOADED", "BUSY", "RATE_LIMITED", "QUOTA_EXCEEDED", "MEMORY_FULL", "DISK_FULL"),
-    *("MODEL_FAILED", "OUT_OF_REACH", "HISTORY_OFF"),
+    *("MODEL_FAILED", "OUT_OF_REACH", "HISTORY_OFF", "STANDBY"),
 )
 
 # A server that sends no fields names a limit by these phrases. The first match counts.

@@ -63,7 +63,7 @@ impl Registry {
     }
 
     /// The roles, and then the users and keys that name them.
-    fn records(&self) -> impl Iterator<Item = Record> {
+    pub(super) fn records(&self) -> impl Iterator<Item = Record> {
         let keys = self.keys().map(|key| Record::Key(Box::new(key.clone())));
         let users = self.users().cloned().map(Record::User);
         self.roles().cloned().map(Record::Role).chain(users).chain(keys)

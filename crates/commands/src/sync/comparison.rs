@@ -5,9 +5,9 @@
 
 use super::keeping::{Gap, Keeper};
 use super::sight::Sight;
-use super::site::{Place, Route, Sites};
+use super::site::{Catalogue, Place, Route, Sites};
 use super::writing::{Writer, places};
-use super::{TICK, declaration};
+use super::{TICK, beside, declaration};
 use std::collections::HashSet;
 use std::hash::{Hash as _, Hasher as _};
 use vicinal_client::{Apply, Code, Cursor, Export, Result, Rows, Value};
@@ -27,7 +27,7 @@ struct Digests {
 /// Writes what differs, and returns the cursor of the rows. None if the original has lost its name.
 pub(super) async fn mend(sites: &Sites, route: &Route, gap: Gap) -> Result<Option<Cursor>> {
     let Route { id, original: place, copy } = route;
-    let writer = Writer::new(sites.standby.collection(copy)).await?;
+    let writer = Writer::new(&sites.standby, copy).await?;
     let mut digests = Digests::of(sites.standby.export(copy).await?, &writer).await?;
     let mut export = sites.primary.export(place).await?;
     if !sites.primary.has(place, *id).await? {
@@ -67,7 +67,7 @@ pub(super) async fn mend(sites: &Sites, route: &Route, gap: Gap) -> Result<Optio
 }
 
 /// `--check`: prints a line for each collection, and for each other difference.
-pub(super) async fn check(sites: &Sites) -> Result<(), Failure> {
+pub(super) async fn check(sites: &Sites, has_access: bool) -> Result<(), Failure> {
     let [primary, standby] = sites.catalogues().await?;
     let mut count = 0;
     for place in primary.collections.keys() {
@@ -100,9 +100,12 @@ pub(super) async fn check(sites: &Sites) -> Result<(), Failure> {
     for place in standby.collections.keys().filter(|at| !primary.collections.contains_key(at)) {
         output::line(format_args!("{place}: only on the standby"))?;
     }
-    output::note(
-        "not compared: users, keys, roles, and the schemas and partitions of Milvus' clients",
-    );
+    let mut others = compare_access(sites, has_access).await?;
+    others.extend(compare_notes(sites, &primary, &standby).await?);
+    for difference in others {
+        count += 1;
+        output::line(difference)?;
+    }
     let database = sites.database.as_deref().unwrap_or("*");
     if !Sight::of(&sites.primary.client).await?.has_all(database, "*") {
         output::note("not compared: the collections that the primary's key may not read");
@@ -113,12 +116,61 @@ pub(super) async fn check(sites: &Sites) -> Result<(), Failure> {
     if count == 0 { Ok(()) } else { Err(Failure::new(differs)) }
 }
 
+/// They are also compared without being asked for, if the standby follows them and both keys may.
+async fn compare_access(sites: &Sites, is_asked: bool) -> Result<Vec<String>> {
+    let is_followed = sites.roles_of(&sites.standby).await?.iter().any(|role| role.has_access);
+    let compared =
+        if is_asked || is_followed { Some(beside::mirror_access(sites, true).await) } else { None };
+    let is_denied = |outcome: &Result<_>| {
+        outcome.as_ref().is_err_and(|error| error.code() == Code::PermissionDenied)
+    };
+    let Some(compared) = compared.filter(|outcome| is_asked || !is_denied(outcome)).transpose()?
+    else {
+        output::note("not compared: users, keys and roles");
+        return Ok(Vec::new());
+    };
+    beside::note_left_out(&compared.left_out);
+    let other =
+        compared.written.iter().map(|name| format!("{name}: the standby has another, or none"));
+    Ok(other
+        .chain(compared.removed.iter().map(|name| format!("{name}: only on the standby")))
+        .collect())
+}
+
+async fn compare_notes(
+    sites: &Sites,
+    primary: &Catalogue,
+    standby: &Catalogue,
+) -> Result<Vec<String>> {
+    let databases = primary.databases.keys().filter(|name| standby.databases.contains_key(*name));
+    let databases = databases.map(|name| Place { database: name.clone(), name: String::new() });
+    let collections =
+        primary.collections.keys().filter(|place| standby.collections.contains_key(place));
+    let mut differences = Vec::new();
+    for place in databases.chain(collections.cloned()) {
+        let original = beside::notes(&sites.primary, &place).await?;
+        let Some((original, copy)) = original.zip(beside::notes(&sites.standby, &place).await?)
+        else {
+            output::note(
+                "not compared: what Milvus' clients have declared, since a site has an earlier release",
+            );
+            break;
+        };
+        if original != copy {
+            differences.push(format!(
+                "{place}: the schema, partitions or properties of Milvus' clients differ"
+            ));
+        }
+    }
+    Ok(differences)
+}
+
 /// Says what is equal, or else what differs. Rows that have changed since `start` are left out.
 async fn compare(sites: &Sites, place: &Place, start: &Cursor) -> Result<Result<String, String>> {
     if let Some(difference) = compare_declarations(sites, place).await? {
         return Ok(Err(format!("the declarations differ: {difference}")));
     }
-    let writer = Writer::new(sites.standby.collection(place)).await?;
+    let writer = Writer::new(&sites.standby, place).await?;
     let mut digests = Digests::of(sites.standby.export(place).await?, &writer).await?;
     let mut export = sites.primary.export(place).await?;
     let mut feed = sites.primary.collection(place).changes().after(start.clone());

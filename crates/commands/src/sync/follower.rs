@@ -1,15 +1,17 @@
 //! The task that keeps one collection in step.
 
 use super::declaration::{self, Fit};
+use super::erasing::Erasing;
 use super::keeping::Gap;
 use super::site::{Route, Sites};
 use super::state::{Copied, State};
 use super::writing::Writer;
-use super::{TICK, comparison};
+use super::{TICK, beside, comparison};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
-use vicinal_client::{Code, CollectionSpec, Cursor, Result};
+use vicinal_client::{ChangePage, Code, CollectionSpec, Cursor, Feed, Result};
+use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 use vicinal_types::{Clock as _, SystemClock};
 
@@ -59,6 +61,7 @@ impl Follower {
             return Ok(End::Moved);
         };
         drop(turn);
+        beside::copy_notes(&self.sites, &self.route.original, &self.route.copy).await?;
         self.copy(|copy| copy.cursor = Some(cursor.to_string()));
         if self.route.copy != self.route.original {
             return Ok(End::Moved);
@@ -70,10 +73,11 @@ impl Follower {
         let place = &self.route.original;
         assert!(self.route.copy == *place, "a copy with a cursor gets its name first");
         let Sites { primary, standby, .. } = &*self.sites;
-        let (source, mut writer) =
-            (primary.collection(place), Writer::new(standby.collection(place)).await?);
+        let (source, mut writer) = (primary.collection(place), Writer::new(standby, place).await?);
         let mut feed = source.changes().after(cursor).wait(TICK * u32::from(!self.ends));
         let (mut declared, mut due) = (None, SystemClock.now());
+        let mut notes_version = 0;
+        let mut erasing = Erasing::new(Arc::clone(&self.sites), place.clone(), self.ends);
         loop {
             // Asked before the page, so that it has no column of which the feed has not told yet.
             let mut looked_up = None;
@@ -83,39 +87,56 @@ impl Follower {
                     Some(source.declaration().await?).filter(|of| Some(of) != declared.as_ref());
             }
             let asked_us = SystemClock.unix_micros();
-            let page = match feed.next_page().await {
-                Err(failure) if failure.earliest_us.is_some() => {
-                    if primary.has(place, self.route.id).await? {
-                        output::note(format_args!("{place}: all rows are compared: {failure}"));
-                        self.lose_cursor(failure.earliest_us.unwrap_or_default());
-                    }
-                    return Ok(End::Moved);
-                }
-                Err(failure) if failure.error.code() == Code::NotFound && !self.ends => {
-                    return Ok(End::Moved);
-                }
-                page => page?,
-            };
-            // An empty page has waited, and nothing came meanwhile.
-            let seen_us =
-                if page.changes.is_empty() { SystemClock.unix_micros() } else { asked_us };
+            let Some(page) = self.next_page(&mut feed).await? else { return Ok(End::Moved) };
+            // A page that has waited was read at the end of that. Its answer may have been long on its way.
+            let seen_us = page.time_us.unsigned_abs().min(SystemClock.unix_micros()).max(asked_us);
             if let Some(spec) = page.declaration.or(looked_up) {
                 if let Some(end) = self.declare(spec.clone(), &page.added_columns).await? {
                     return Ok(end);
                 }
-                (declared, writer) = (Some(spec), Writer::new(standby.collection(place)).await?);
+                (declared, writer) = (Some(spec), Writer::new(standby, place).await?);
+            }
+            // A partition must be known before its rows, or a new one would get its number.
+            if std::mem::replace(&mut notes_version, page.notes_version) != page.notes_version {
+                beside::copy_notes(&self.sites, place, place).await?;
             }
             writer.apply(page.changes).await?;
-            self.copy(|copy| copy.cursor = Some(page.cursor.to_string()));
-            self.state.note(&place.to_string(), None);
+            // Until then the cursor stays, so that the next run hears of the erasures again.
+            if erasing.add(page.erasures).await? {
+                self.advance(&page.cursor, page.is_caught_up.then_some(seen_us));
+            }
+            self.state.note(&place.to_string(), erasing.failure.as_ref().map(Failure::new));
             if page.is_caught_up {
-                self.copy(|copy| (copy.in_step_us, copy.is_whole) = (seen_us, true));
                 if self.ends {
                     return Ok(End::InStep);
                 }
                 tokio::time::sleep(GATHERING).await;
             }
         }
+    }
+
+    /// None if the cursor or the name is no longer good.
+    async fn next_page(&self, feed: &mut Feed) -> Result<Option<ChangePage>> {
+        let place = &self.route.original;
+        match feed.next_page().await {
+            Err(failure) if failure.earliest_us.is_some() => {
+                if self.sites.primary.has(place, self.route.id).await? {
+                    output::note(format_args!("{place}: all rows are compared: {failure}"));
+                    self.lose_cursor(failure.earliest_us.unwrap_or_default());
+                }
+                Ok(None)
+            }
+            Err(failure) if failure.error.code() == Code::NotFound && !self.ends => Ok(None),
+            page => Ok(Some(page?)),
+        }
+    }
+
+    fn advance(&self, cursor: &Cursor, in_step_us: Option<u64>) {
+        self.copy(|copy| {
+            copy.cursor = Some(cursor.to_string());
+            copy.is_whole |= in_step_us.is_some();
+            copy.in_step_us = in_step_us.unwrap_or(copy.in_step_us);
+        });
     }
 
     /// A primary whose past begins after the copy's last write has moved on. Otherwise it has lost writes.

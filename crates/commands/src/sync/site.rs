@@ -2,13 +2,17 @@
 
 use super::sight::Sight;
 use std::collections::BTreeMap;
+use vicinal_client::proto::StandbyRole;
 use vicinal_client::{Client, ClientBuilder, Collection, Error, Export, Result};
+use xxhash_rust::xxh3::xxh3_64;
 
 pub(super) struct Sites {
     pub(super) primary: Site,
     pub(super) standby: Site,
     /// Set if the other databases are left alone.
     pub(super) database: Option<String>,
+    /// Set if this process owns the standby's role, or is about to.
+    pub(super) token: Option<u64>,
 }
 
 pub(super) struct Site {
@@ -36,7 +40,8 @@ pub(super) struct Route {
 
 #[derive(Default)]
 pub(super) struct Catalogue {
-    pub(super) databases: Vec<String>,
+    /// With the versions of their notes.
+    pub(super) databases: BTreeMap<String, u64>,
     /// With their numbers, which a rename keeps and which no later collection gets.
     pub(super) collections: BTreeMap<Place, u32>,
     pub(super) aliases: BTreeMap<Place, Place>,
@@ -72,9 +77,11 @@ impl Site {
 
     pub(super) async fn catalogue(&self, only: Option<&str>) -> Result<Catalogue> {
         let mut all = Catalogue::default();
-        all.databases.extend(self.client.databases().await?.into_iter().map(|of| of.name));
-        all.databases.retain(|name| only.is_none_or(|only| only == name));
-        for database in &all.databases {
+        all.databases.extend(
+            self.client.databases().await?.into_iter().map(|of| (of.name, of.notes_version)),
+        );
+        all.databases.retain(|name, _| only.is_none_or(|only| only == name));
+        for database in all.databases.keys() {
             let place = |name| Place { database: database.clone(), name };
             let client = self.database(database);
             for collection in client.list().await? {
@@ -87,7 +94,7 @@ impl Site {
         self.expect(&self.client.cluster_id().await?).map(|()| all)
     }
 
-    fn expect(&self, id: &str) -> Result<()> {
+    pub(super) fn expect(&self, id: &str) -> Result<()> {
         let reason = "it now leads to another cluster, so nothing more is copied";
         let other = || Error::Invalid(format!("{}: {reason}", self.client.address()));
         (id == self.id).then_some(()).ok_or_else(other)
@@ -95,6 +102,33 @@ impl Site {
 }
 
 impl Sites {
+    pub(super) fn new(primary: Site, mut standby: Site, database: Option<String>) -> Self {
+        standby.client = standby.client.with_sync_token(0);
+        Self { primary, standby, database, token: None }
+    }
+
+    /// The same with a new token.
+    pub(super) fn with_role(mut self) -> Self {
+        let token = xxh3_64(&self.standby.client.request_id().0).max(1);
+        self.standby.client = self.standby.client.with_sync_token(token);
+        Self { token: Some(token), ..self }
+    }
+
+    /// The name of the role.
+    pub(super) fn scope(&self) -> String {
+        self.database.clone().unwrap_or_default()
+    }
+
+    /// The roles of one of the sites that bear on the databases which are copied.
+    pub(super) async fn roles_of(&self, site: &Site) -> Result<Vec<StandbyRole>> {
+        let mut roles = site.client.standby().await?.roles;
+        if let Some(only) = &self.database {
+            let has_own = roles.iter().any(|role| role.database == *only);
+            roles.retain(|role| role.database == if has_own { only.as_str() } else { "" });
+        }
+        Ok(roles)
+    }
+
     /// Those of the primary and of the standby.
     pub(super) async fn catalogues(&self) -> Result<[Catalogue; 2]> {
         let only = self.database.as_deref();
@@ -119,6 +153,12 @@ impl Place {
     /// The name under which the standby keeps what the primary has dropped. It fits 128 bytes.
     pub(super) fn kept(&self, number: u64) -> Self {
         Self { database: self.database.clone(), name: format!("{:.100}.kept-{number}", self.name) }
+    }
+
+    /// Whether a name is one of these, or that of an unfinished copy.
+    pub(super) fn is_kept_as(&self, name: &str) -> bool {
+        let rest = name.strip_prefix(&format!("{:.100}.", self.name)).unwrap_or_default();
+        rest.starts_with("kept-") || rest.starts_with("partial-")
     }
 
     /// The name under which a new copy is filled. It fits too.

@@ -1,11 +1,11 @@
-//! The file of `--state`, and the failures that last.
+//! What a sync knows, and the file of `--state`.
 
 use super::TICK;
 use super::keeping::Gap;
-use super::site::Sites;
+use super::site::{Catalogue, Sites};
 use crate::export::replace_file;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -17,10 +17,19 @@ use vicinal_types::{Clock as _, SystemClock};
 /// The lag is printed once in so many ticks.
 const REPORT_TICKS: u32 = 10;
 
+#[derive(Default)]
 pub(super) struct State {
-    path: PathBuf,
+    /// A standby with a role needs none.
+    file: Option<StateFile>,
     /// Guards only this value.
     known: Mutex<Known>,
+    /// While this process owns the role: the reports that the standby has stored. It is held during each,
+    /// so that no older one replaces a newer one.
+    pub(super) reports: tokio::sync::Mutex<Option<u64>>,
+}
+
+struct StateFile {
+    path: PathBuf,
     /// Keeps a second process away. The file of the state is replaced, and so cannot carry the lock.
     _lock: File,
 }
@@ -38,9 +47,15 @@ pub(super) struct Known {
     /// Its collection, and the time as in [`Copied`].
     #[serde(skip)]
     pub(super) table_in_step_us: Option<(String, u64)>,
-    /// By the name of the collection. That of the survey has the empty one.
+    /// By the name of the collection. That of the survey has the empty one, and others a word.
     #[serde(skip)]
     pub(super) failures: BTreeMap<String, String>,
+    /// The names of the primary's collections that have no copy.
+    #[serde(skip)]
+    pub(super) missing: BTreeSet<String>,
+    /// When those collections were listed.
+    #[serde(skip)]
+    pub(super) listed_us: u64,
 }
 
 /// A collection of the standby that this sync may write.
@@ -66,7 +81,26 @@ impl Known {
     /// Its key counts down from the top, which the numbers of a primary do not reach.
     pub(super) fn retire(&mut self, id: u32) {
         let copy = self.copies.remove(&id).expect("its task has just ended");
+        self.missing.extend(copy.name.clone());
         self.copies.insert(u32::MAX - copy.id, Copied { name: None, ..copy });
+    }
+
+    /// Takes in what the primary had at a time.
+    pub(super) fn list(&mut self, primary: &Catalogue, listed_us: u64) {
+        let mut names =
+            BTreeMap::from_iter(primary.collections.iter().map(|(at, id)| (*id, at.to_string())));
+        self.failures.retain(|of, _| !of.contains('/') || names.values().any(|name| name == of));
+        for (id, copy) in &mut self.copies {
+            copy.name = names.remove(id);
+        }
+        self.missing = names.into_values().collect();
+        self.listed_us = listed_us;
+    }
+
+    /// Whether each collection of the primary has a whole copy.
+    pub(super) fn is_whole(&self) -> bool {
+        let mut followed = self.copies.values().filter(|copy| copy.name.is_some());
+        self.missing.is_empty() && followed.all(|copy| copy.is_whole && copy.cursor.is_some())
     }
 }
 
@@ -85,7 +119,8 @@ impl State {
             Err(error) if error.kind() == ErrorKind::NotFound => Known::default(),
             Err(error) => return Err(Failure::file(path, error)),
         };
-        Ok(Self { path: path.to_owned(), known: Mutex::new(known), _lock: lock })
+        let file = Some(StateFile { path: path.to_owned(), _lock: lock });
+        Ok(Self { file, known: Mutex::new(known), ..Self::default() })
     }
 
     pub(super) fn known(&self) -> MutexGuard<'_, Known> {
@@ -94,12 +129,13 @@ impl State {
 
     /// Ties the file to two clusters. The numbers of collections mean nothing in any other.
     pub(super) fn bind(&self, sites: &Sites) -> Result<(), Failure> {
+        let Some(file) = &self.file else { return Ok(()) };
         let (mut known, ids) =
             (self.known(), vec![sites.primary.id.clone(), sites.standby.id.clone()]);
         if known.clusters != ids && !known.copies.is_empty() {
             let reason =
                 "it is of another primary or standby; check the addresses, or name a new file";
-            return Err(Failure::file(&self.path, reason));
+            return Err(Failure::file(&file.path, reason));
         }
         known.clusters = ids;
         Ok(())
@@ -117,14 +153,7 @@ impl State {
     /// Only one task saves, so that no older text replaces a newer one.
     pub(super) fn save(&self) -> Result<(), Failure> {
         let text = serde_json::to_string_pretty(&*self.known()).map_err(Failure::new)?;
-        replace_file(&self.path, &text)
-    }
-
-    pub(super) async fn keep_saving(&self) -> Result<(), Failure> {
-        loop {
-            tokio::time::sleep(TICK).await;
-            self.save()?;
-        }
+        replace_file(&self.file.as_ref().expect("only a role does without it").path, &text)
     }
 
     pub(super) async fn keep_reporting(&self) -> Result<(), Failure> {

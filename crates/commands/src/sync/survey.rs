@@ -1,10 +1,11 @@
 //! Gives each collection of the primary a copy of the same name, and a task that follows it.
 
+use super::beside::Beside;
 use super::follower::{End, Follower};
 use super::keeping::Gap;
 use super::site::{Catalogue, Place, Route, Sites};
 use super::state::{Copied, State};
-use super::{Args, TICK, declaration};
+use super::{TICK, declaration, erasing, role};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -17,8 +18,24 @@ use vicinal_types::{Clock as _, SystemClock};
 /// Collections that are copied at once. A server allows 16 exports, and others need some too.
 const COMPARISONS_MAX: usize = 4;
 
+/// What a sync is asked for.
+#[derive(Default)]
+pub(super) struct Options {
+    /// Whether it ends when all has caught up, or at the first failure.
+    pub(super) ends: bool,
+    /// Whether it begins by comparing all rows.
+    pub(super) repairs: bool,
+    /// Whether it takes over collections that have rows.
+    pub(super) overwrites: bool,
+    pub(super) has_role: bool,
+    pub(super) has_access: bool,
+    /// The snapshot that the standby was restored from, and its store.
+    pub(super) snapshot: Option<String>,
+    pub(super) store: String,
+}
+
 struct Survey<'a> {
-    args: &'a Args,
+    options: &'a Options,
     sites: Arc<Sites>,
     state: &'a Arc<State>,
     turns: Arc<Semaphore>,
@@ -35,31 +52,44 @@ struct Task {
     end: JoinHandle<vicinal_client::Result<End>>,
 }
 
-pub(super) async fn run(args: &Args, sites: Sites, state: &Arc<State>) -> Result<(), Failure> {
-    state.bind(&sites)?;
-    if args.repair {
+impl Drop for Task {
+    fn drop(&mut self) {
+        self.end.abort();
+    }
+}
+
+/// If it ends, it returns the number of collections that have caught up.
+pub(super) async fn run(
+    options: &Options,
+    sites: &Arc<Sites>,
+    state: &Arc<State>,
+) -> Result<usize, Failure> {
+    if options.repairs {
         state.known().copies.values_mut().for_each(|copy| copy.cursor = None);
     }
-    let (sites, turns) = (Arc::new(sites), Arc::new(Semaphore::new(COMPARISONS_MAX)));
+    let turns = Arc::new(Semaphore::new(COMPARISONS_MAX));
     let (tasks, done, standby) = Default::default();
-    let mut survey = Survey { args, sites, state, turns, tasks, done, standby };
+    let mut survey =
+        Survey { options, sites: Arc::clone(sites), state, turns, tasks, done, standby };
+    let mut beside = Beside::new(options.has_access);
     loop {
-        match survey.sites.catalogues().await {
+        let listed_us = SystemClock.unix_micros();
+        match sites.catalogues().await {
             Ok([primary, standby]) => {
                 survey.standby = standby;
+                state.known().list(&primary, listed_us);
                 let outcome = survey.round(&primary).await;
+                let outcome = outcome.and(beside.follow(sites, &primary).await);
+                let outcome = outcome.and(survey.erase_dropped().await);
                 survey.note(None, outcome.err())?;
-                if args.ends() && primary.collections.values().all(|id| survey.done.contains(id)) {
-                    return output::line(format_args!(
-                        "{} collections are in step",
-                        survey.done.len()
-                    ));
+                if options.ends && primary.collections.values().all(|id| survey.done.contains(id)) {
+                    return Ok(survey.done.len());
                 }
             }
             Err(error @ Error::Invalid(_)) => return Err(error.into()),
             Err(error) => survey.note(None, Some(error.into()))?,
         }
-        if !args.ends() {
+        if !options.ends {
             tokio::time::sleep(TICK).await;
         }
     }
@@ -67,17 +97,6 @@ pub(super) async fn run(args: &Args, sites: Sites, state: &Arc<State>) -> Result
 
 impl Survey<'_> {
     async fn round(&mut self, primary: &Catalogue) -> Result<(), Failure> {
-        let names =
-            BTreeMap::from_iter(primary.collections.iter().map(|(at, id)| (*id, at.to_string())));
-        self.state
-            .known()
-            .copies
-            .iter_mut()
-            .for_each(|(id, copy)| copy.name = names.get(id).cloned());
-        self.state
-            .known()
-            .failures
-            .retain(|of, _| of.is_empty() || names.values().any(|name| name == of));
         self.reap().await?;
         for (place, id) in &primary.collections {
             if !self.tasks.contains_key(id)
@@ -101,10 +120,35 @@ impl Survey<'_> {
                 client.set_alias(&alias.name, &target.name).await?;
             }
         }
-        for name in primary.databases.iter().filter(|name| !self.standby.databases.contains(name)) {
+        for name in
+            primary.databases.keys().filter(|name| !self.standby.databases.contains_key(*name))
+        {
             if primary.collections.keys().all(|place| place.database != *name) {
                 self.sites.standby.client.create_database(name).await?;
             }
+        }
+        Ok(())
+    }
+
+    /// Erases the copies whose originals were dropped and erased, and forgets those that somebody has dropped.
+    async fn erase_dropped(&self) -> Result<(), Failure> {
+        let is_kept = |id: &u32, copy: &Copied| copy.name.is_none() && !self.tasks.contains_key(id);
+        let mut kept = self.state.known().copies.clone();
+        kept.retain(|id, copy| is_kept(id, copy));
+        // After an undrop, the earlier copy serves until the new one is whole.
+        if kept.is_empty() || !self.options.has_role || !self.state.known().is_whole() {
+            return Ok(());
+        }
+        let erased = self.sites.primary.client.standby().await?.erased_collections;
+        for (id, copy) in kept {
+            match self.place_of(copy.id) {
+                Some(place) if erased.contains(&id) => {
+                    erasing::erase_whole(&self.sites.standby, &place).await?
+                }
+                Some(_) => continue,
+                None => {}
+            }
+            self.state.known().copies.remove(&id);
         }
         Ok(())
     }
@@ -113,7 +157,7 @@ impl Survey<'_> {
     fn note(&self, place: Option<&Place>, failure: Option<Failure>) -> Result<(), Failure> {
         let start = place.map(|place| format!("{place}: ")).unwrap_or_default();
         match failure.map(|failure| Failure::new(format!("{start}{failure}"))) {
-            Some(failure) if self.args.ends() => return Err(failure),
+            Some(failure) if self.options.ends => return Err(failure),
             failure => self.state.note(start.trim_end_matches(": "), failure),
         }
         Ok(())
@@ -122,10 +166,10 @@ impl Survey<'_> {
     /// Takes the tasks that have ended or have lost their copy. With `--once` it waits for all.
     async fn reap(&mut self) -> Result<(), Failure> {
         let is_lost = |of: &Task| self.standby.collections.get(&of.route.copy) != Some(&of.copy_id);
-        self.tasks.extract_if(.., |_, task| is_lost(task)).for_each(|(_, task)| task.end.abort());
-        let has_ended = |_: &u32, task: &mut Task| self.args.ends() || task.end.is_finished();
-        for (id, task) in Vec::from_iter(self.tasks.extract_if(.., has_ended)) {
-            match task.end.await.expect("a follower does not panic") {
+        self.tasks.retain(|_, task| !is_lost(task));
+        let has_ended = |_: &u32, task: &mut Task| self.options.ends || task.end.is_finished();
+        for (id, mut task) in Vec::from_iter(self.tasks.extract_if(.., has_ended)) {
+            match (&mut task.end).await.expect("a follower does not panic") {
                 Ok(End::InStep) => drop(self.done.insert(id)),
                 Ok(End::Moved) => {}
                 Ok(End::Unfit) => self.state.known().retire(id),
@@ -155,11 +199,17 @@ impl Survey<'_> {
     }
 
     async fn start(&mut self, place: &Place, id: u32) -> Result<(), Failure> {
-        let own = match self.copy(id).and_then(|copy| self.place_of(copy.id)) {
+        let known = self.copy(id).and_then(|copy| self.place_of(copy.id));
+        let is_new = known.is_none();
+        let own = match known {
             Some(own) => own,
             None => self.claim(place, id).await?,
         };
         let copy = self.copy(id).expect("it is claimed");
+        // The state must name it, and say whether it is whole, before it gets a row.
+        if is_new || copy.cursor.is_none() {
+            role::store(&self.sites, self.state).await?;
+        }
         let mut route = Route { id, original: place.clone(), copy: own };
         // Without a cursor it may lack rows, and must not pass for its original.
         if route.copy != *place && copy.cursor.is_some() {
@@ -173,7 +223,7 @@ impl Survey<'_> {
             state: Arc::clone(self.state),
             turns: Arc::clone(&self.turns),
             route: route.clone(),
-            ends: self.args.ends(),
+            ends: self.options.ends,
         };
         self.tasks.insert(id, Task { route, copy_id: copy.id, end: tokio::spawn(follower.run()) });
         Ok(())
@@ -188,7 +238,7 @@ impl Survey<'_> {
         // An application may have made its collection while the copy was filled.
         if let Some(id) = self.stranger_at(place).filter(|_| !copy.is_whole) {
             let rows = self.sites.standby.collection(place).describe().await?.rows;
-            if rows > 0 && !self.args.overwrite {
+            if rows > 0 && !self.options.overwrites {
                 return Err(Failure::new(format!(
                     "the standby has {rows} rows here that this sync did not copy, so the copy stays in {own}; rename that collection, or give --overwrite to put it aside"
                 )));
@@ -234,7 +284,7 @@ impl Survey<'_> {
         Ok(())
     }
 
-    /// Makes or takes over a collection, and says where it is. The file names it before it gets its first row.
+    /// Makes or takes over a collection, and says where it is.
     async fn claim(&mut self, place: &Place, id: u32) -> Result<Place, Failure> {
         let mut partial = (id..u32::MAX).map(|number| place.partial(number));
         let mut own = match self.stranger_at(place) {
@@ -245,7 +295,7 @@ impl Survey<'_> {
         if self.stranger_at(&own).is_some() {
             let rows = self.sites.standby.collection(&own).describe().await?.rows;
             cursor = self.restored(&own, rows).await?;
-            if rows > 0 && cursor.is_none() && !self.args.overwrite {
+            if rows > 0 && cursor.is_none() && !self.options.overwrites {
                 return Err(Failure::new(format!(
                     "the standby has {rows} rows in {own} that this sync did not copy; name the --snapshot that has exactly these, or give --overwrite to replace them"
                 )));
@@ -263,7 +313,7 @@ impl Survey<'_> {
             gap: Gap::Unknown,
         };
         self.state.known().copies.insert(id, copy);
-        self.state.save()?;
+        self.state.known().missing.remove(&place.to_string());
         Ok(own)
     }
 
@@ -288,8 +338,8 @@ impl Survey<'_> {
 
     /// The cursor of a collection in the snapshot, if it has so many rows there.
     async fn restored(&self, place: &Place, rows: u64) -> Result<Option<String>, Failure> {
-        let Some(id) = &self.args.snapshot else { return Ok(None) };
-        let store = self.args.store.as_deref().unwrap_or_default();
+        let Some(id) = &self.options.snapshot else { return Ok(None) };
+        let store = &self.options.store;
         let all = self.sites.standby.client.list_snapshots(store).await?;
         let missing =
             || Failure::new(format!("the store has no snapshot with the id `{id}`; check --store"));

@@ -1,5 +1,6 @@
 //! Writes rows to a copy exactly as they are, in few calls.
 
+use super::site::{Place, Site};
 use std::collections::{BTreeMap, HashSet};
 use tokio::task::JoinSet;
 use vicinal_client::{Collection, Result, RowChange, RowId, Rows, TenantKey, Vectors};
@@ -12,14 +13,18 @@ pub(super) struct Writer {
     collection: Collection,
     /// Empty if there is none.
     shard_key: String,
-    /// The vector columns that have a model.
+    /// The vector columns that have a model, if the standby would call that for a sync.
     embedded: Vec<String>,
 }
 
 impl Writer {
-    pub(super) async fn new(collection: Collection) -> Result<Self> {
+    pub(super) async fn new(standby: &Site, place: &Place) -> Result<Self> {
+        let collection = standby.collection(place);
         let described = collection.describe().await?;
-        let embedded = described.embeddings.into_iter().map(|of| of.column).collect();
+        let mut embedded = Vec::from_iter(described.embeddings.into_iter().map(|of| of.column));
+        if !embedded.is_empty() && standby.client.standby().await?.is_supported {
+            embedded.clear();
+        }
         Ok(Self {
             collection,
             shard_key: described.scaling.unwrap_or_default().shard_key,
@@ -49,7 +54,8 @@ impl Writer {
         self.upsert(&rows, &places(&rows, |_| true)).await
     }
 
-    /// The server would embed a row without a vector. So it gets one, which an update then takes away.
+    /// A server below feature level 18 may embed a row without a vector. So there it gets one, which an
+    /// update then takes away.
     pub(super) async fn upsert(&self, all: &Rows, chosen: &[u32]) -> Result<()> {
         for chosen in chosen.chunks(WRITE_ROWS_MAX) {
             let (ids, vectors, scalars) = all.take(chosen).into_parts();

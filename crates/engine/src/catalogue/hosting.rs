@@ -105,6 +105,7 @@ impl Catalogue {
         names.next_group = GroupId(state.next_group);
         names.secrets = state.secrets.clone();
         names.sessions = state.sessions_in_force();
+        names.roles = Arc::new(state.roles.clone());
         names.clear_aliases();
         for (database, alias, collection) in state.aliases() {
             names.add_alias(database, alias, collection);

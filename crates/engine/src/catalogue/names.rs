@@ -3,7 +3,7 @@
 use super::access::AccessRecords;
 use super::database_name;
 use super::shards::Shards;
-use super::state::{Place, Secrets, SharedEntry};
+use super::state::{Place, Roles, Secrets, SharedEntry};
 use crate::request::{Collection, Database};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -46,6 +46,7 @@ pub(crate) struct Names {
     pub(crate) access: AccessRecords,
     pub(crate) secrets: Secrets,
     pub(crate) sessions: Option<Secrets>,
+    pub(crate) roles: Arc<Roles>,
     /// All groups so far have lower numbers.
     pub(crate) next_group: GroupId,
 }

@@ -3,8 +3,10 @@
 //! Kept as one JSON document in the manifest of group 0.
 
 mod aliases;
+mod columns;
 mod copies;
 mod databases;
+mod erasures;
 mod ids;
 mod level;
 mod needs;
@@ -17,10 +19,13 @@ mod renewal;
 mod restore;
 mod shared_entry;
 mod splits;
+mod standby;
 mod store;
 
 pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
 pub(crate) use databases::DatabaseCommand;
+pub use erasures::ErasureNote;
+pub(crate) use erasures::{ERASURES, ErasureCommand, Origins};
 pub use nodes::Secrets;
 pub(crate) use nodes::{ClusterCommand, ShardChange};
 pub use notes::NotesChange;
@@ -32,14 +37,17 @@ pub(crate) use renewal::RenewalStep;
 pub(crate) use restore::Restored;
 pub(crate) use shared_entry::SharedEntry;
 pub(crate) use splits::SplitStep;
+pub use standby::{Following, Standby, StandbyCopy, StandbyProgress, StandbyStep};
+pub(crate) use standby::{Roles, STANDBY};
 
 use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
 use super::declaration::{self, AddedIndex, StoredSpec};
 use super::schemas::texts::TextChange;
-use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
+use super::schemas::{ColumnDrops, declared_schema};
 use crate::peers::Roster;
 use crate::request::notes::CatalogueNotes;
+use erasures::Erasures;
 use places::Places;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -139,6 +147,10 @@ pub(crate) enum CatalogueCommand {
     Rename(Rename),
     /// Takes ids that are never given again.
     ReserveIds { count: u32 },
+    /// Notes an erasure, or what a later one must know.
+    Erasure(ErasureCommand),
+    /// Changes the role as a standby, of one database or with the empty name of all.
+    Standby { database: String, step: StandbyStep, micros: u64 },
 }
 
 impl CatalogueCommand {
@@ -151,6 +163,8 @@ impl CatalogueCommand {
             Self::Access { .. } | Self::Sessions(_) => true,
             // A store is a way out of a full disk.
             Self::OwnStore { .. } => true,
+            // So is an erasure, or a move to the other site.
+            Self::Erasure(_) | Self::Standby { .. } => true,
             Self::Notes(notes) => notes.along().is_some_and(Self::makes_room),
             Self::Database(command) => matches!(command, DatabaseCommand::Drop { .. }),
             Self::Create { .. }
@@ -229,6 +243,10 @@ pub(crate) struct State {
     /// The latest claim on the store, from its first use on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     owner: Option<Owner>,
+    #[serde(default, skip_serializing_if = "Erasures::is_empty")]
+    pub(crate) erasures: Erasures,
+    #[serde(default, skip_serializing_if = "Roles::is_empty")]
+    pub(crate) roles: Roles,
     /// Oldest first.
     requests: Vec<(RequestId, CatalogueOutcome)>,
     #[serde(flatten)]
@@ -308,6 +326,8 @@ impl Default for State {
             secrets: Secrets::default(),
             sessions: Secrets::default(),
             owner: None,
+            erasures: Erasures::default(),
+            roles: Roles::default(),
             requests: Vec::new(),
             later: Later::new(),
         }
@@ -334,6 +354,7 @@ impl State {
         let grants = self.access.has_history_grant().then_some(document::HISTORY_GRANTS);
         let rules = rules.into_iter().chain(functions).chain(grants);
         let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
+        let needs = needs.chain(self.roles.has_standby().then_some(document::STANDBY));
         let cluster = (!self.roster.is_empty()).then_some(document::CLUSTER);
         let splits = self.knows_splits().then_some(document::SCALING);
         let store = self.owner.as_ref().map(|_| document::FAR);
@@ -437,6 +458,10 @@ impl State {
             CatalogueCommand::Database(command) => self.change_database(command),
             CatalogueCommand::Rename(rename) => self.rename(rename),
             CatalogueCommand::ReserveIds { count } => self.reserve_ids(count),
+            CatalogueCommand::Erasure(command) => Ok(self.note_erasure(command)),
+            CatalogueCommand::Standby { database, step, micros } => {
+                self.change_role(database, step, micros)
+            }
         }
     }
 
@@ -525,45 +550,9 @@ impl State {
         Ok(CatalogueOutcome::Altered)
     }
 
-    fn add_column(
-        &mut self,
-        database: &str,
-        collection: &str,
-        column: Column,
-        index: Option<AddedIndex>,
-    ) -> Result<CatalogueOutcome> {
-        let entry = self.existing_entry(database, collection)?;
-        let id = entry.next_column();
-        let mut spec = CollectionSpec::clone(&entry.spec);
-        spec.indexes.extend(index.map(|AddedIndex(index)| (column.name.clone(), index)));
-        spec.schema = with_column(&spec.schema, Column { id, ..column })?;
-        if index.is_some() {
-            spec.check()?;
-        }
-        entry.set_schema(spec.schema);
-        entry.spec.indexes = spec.indexes;
-        Ok(CatalogueOutcome::ColumnAdded(id))
-    }
-
-    fn drop_column(
-        &mut self,
-        database: &str,
-        collection: &str,
-        column: &str,
-    ) -> Result<CatalogueOutcome> {
-        let entry = self.existing_entry(database, collection)?;
-        if entry.spec.ttl.as_ref().is_some_and(|ttl| ttl.column == column) {
-            return Err(Error::invalid(format!(
-                "column `{column}` says until when rows of collection `{collection}` live and cannot be dropped; apply a declaration without ttl first (`vicinal apply`)"
-            )));
-        }
-        entry.set_schema(without_column(&entry.spec.schema, column)?);
-        entry.spec.indexes.remove(column);
-        Ok(CatalogueOutcome::ColumnDropped)
-    }
-
     fn drop(&mut self, database: &str, name: &str) -> Result<CatalogueOutcome> {
         let id = self.existing(database, name)?;
+        self.note_origin_of(id);
         self.collections.remove(&id);
         if let Some(aliases) = self.aliases.get_mut(database) {
             aliases.retain(|_, collection| collection != name);

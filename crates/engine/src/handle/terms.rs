@@ -27,6 +27,8 @@ pub struct Terms {
     pub replaced: Option<Arc<RowFilter>>,
     /// A hash of a write's request, which tells a retry from another write with its id.
     pub digest: Option<std::num::NonZeroU32>,
+    /// Of a write of an undo: the first log index that it takes back.
+    pub undone: Option<std::num::NonZeroU64>,
 }
 
 /// The rates of one key and their use so far. Clones share them.

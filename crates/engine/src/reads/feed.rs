@@ -16,7 +16,7 @@ use vicinal_segment::{AnswerMemory, AnswerRoom, Size, Source, Wanted, bring, fet
 use vicinal_shard::{FeedMark, ListedChange, Listing, ListingScope, Moment, Shard};
 use vicinal_tier::{Caching, Fetcher, Reach};
 use vicinal_types::{
-    Cancel, Error, Ids, Reason, Result, RowBatch, Schema, ShardId, SlotRange, limits,
+    Cancel, Error, Ids, Reason, Result, RowBatch, Schema, ShardId, SlotRange, TenantKey, limits,
 };
 use visibility::{Liveness, Shown, Visibility};
 
@@ -226,11 +226,8 @@ impl CollectionHandle {
             let end = end_of(shard);
             if cursor.is_some() && pager.bytes_left > 0 {
                 cancel.check()?;
-                let listing = shard.files().changes(*mark, self.scope(info, member, asked))?;
-                let listing = listing.ok_or_else(|| refusal(shard, OUT_OF_REACH))?;
-                if !listing.knows(*mark) {
-                    return Err(refusal(shard, OTHER_HISTORY));
-                }
+                let scope = self.scope(info, member, asked);
+                let listing = listing_after(shard, *mark, scope, reading.keys.as_deref())?;
                 *mark = pager.add(ShardRead { member, shard, end }, &listing, *mark)?;
             }
             is_caught_up &= mark.last_whole() >= end;
@@ -419,13 +416,38 @@ const OUT_OF_REACH: &str = "the cursor is out of reach";
 const OTHER_HISTORY: &str =
     "the cursor is of another history, as after a recovery that has lost writes";
 
+/// The changes after a mark, unless some are missing that a reader of these tenants needs.
+fn listing_after(
+    shard: &Shard,
+    mark: FeedMark,
+    scope: ListingScope<'_>,
+    keys: Option<&[TenantKey]>,
+) -> Result<Arc<Listing>> {
+    let listing = shard.files().changes(mark, scope)?;
+    let listing = listing.ok_or_else(|| refusal(shard, OUT_OF_REACH))?;
+    if !listing.knows(mark) {
+        return Err(refusal(shard, OTHER_HISTORY));
+    }
+    let cause = "their ids were kept only in memory, since history.store_erased_ids is false";
+    listing.gap_micros(mark, keys).map_or(Ok(listing), |micros| Err(erased_since(micros, cause)))
+}
+
+/// Refuses a cursor whose reader cannot be told of the deletes of erased rows.
+fn erased_since(micros: u64, cause: &str) -> Error {
+    Error::invalid(format!(
+        "{OUT_OF_REACH}: rows up to {} are erased, and {cause}; export the rows, and go on from the export's cursor",
+        time_text(micros)
+    ))
+    .reaching_back_to(micros)
+}
+
 /// The index up to which a shard shows its writes.
 fn end_of(shard: &Shard) -> u64 {
     shard.view().ends[0].index
 }
 
 fn refusal(shard: &Shard, cause: &str) -> Error {
-    let earliest = shard.files().past_figures().earliest_micros;
+    let earliest = shard.files().past_figures().feed_earliest_micros;
     let reach = if earliest == 0 { "its first write".to_owned() } else { time_text(earliest) };
     Error::invalid(format!("{cause}, and the collection's past goes back to {reach}; export the rows, and go on from the export's cursor"))
         .reaching_back_to(earliest)

@@ -6,6 +6,7 @@
 //! |    16 | the cluster                                                                       |
 //! | 3 × 4 | the collection's number, its schema's version, the highest number of its columns  |
 //! | n × 32 | first and last slot (2, 2), index (8), time (8), a row's version or zeros (8, 4) |
+//! | 0 or 8 | the time of the last erasure that its reader was told of, from feature level 18 on |
 //! |     8 | XXH3 of all before                                                                |
 //!
 //! Integers are little-endian.
@@ -30,6 +31,8 @@ pub struct FeedCursor {
     pub(super) last_column: ColumnId,
     /// In the order of their slots. Under a filter on tenants, only their shards have one.
     marks: Vec<(SlotRange, FeedMark)>,
+    /// Its reader has heard of the erasures up to this time.
+    pub erased_micros: u64,
 }
 
 impl FeedCursor {
@@ -45,6 +48,7 @@ impl FeedCursor {
             schema_version: of.schema_version,
             last_column,
             marks,
+            erased_micros: 0,
         }
     }
 
@@ -64,7 +68,8 @@ impl FeedCursor {
             .strip_prefix(&[BY_CHANGE])
             .filter(|_| xxh3_64(bytes) == u64::from_le_bytes(*sum))?;
         let (mut head, marks) = bytes.split_at_checked(HEAD_BYTES)?;
-        let (marks, []) = marks.as_chunks::<MARK_BYTES>() else { return None };
+        let (marks, rest) = marks.as_chunks::<MARK_BYTES>();
+        let erased = if rest.is_empty() { [0; 8] } else { rest.try_into().ok()? };
         let mark = |mut bytes: &[u8]| {
             let slots = SlotRange::try_from([bytes.get_u16_le(), bytes.get_u16_le()]).ok()?;
             let (index, micros) = (bytes.get_u64_le(), bytes.get_u64_le());
@@ -76,6 +81,7 @@ impl FeedCursor {
             schema_version: head.get_u32_le(),
             last_column: ColumnId(head.get_u32_le()),
             marks: marks.iter().map(|bytes| mark(bytes)).collect::<Option<_>>()?,
+            erased_micros: u64::from_le_bytes(erased),
         })
     }
 
@@ -92,6 +98,9 @@ impl FeedCursor {
             bytes.extend([slots.first(), slots.last()].into_iter().flat_map(u16::to_le_bytes));
             bytes.extend([*index, *micros, row.index].into_iter().flat_map(u64::to_le_bytes));
             bytes.put_u32_le(row.ordinal);
+        }
+        if self.erased_micros > 0 {
+            bytes.put_u64_le(self.erased_micros);
         }
         bytes.put_u64_le(xxh3_64(&bytes));
         bytes

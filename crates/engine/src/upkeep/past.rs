@@ -89,6 +89,7 @@ impl Forgetting {
 }
 
 fn expire(upkeep: &Upkeep, shards: &[Arc<Shard>], micros: u64) -> Result<()> {
+    upkeep.background.erased_names.expire(micros);
     let ids = BTreeSet::from_iter(upkeep.branches.dropped(|of| of.drop.id));
     let beyond = ids.iter().nth_back(DROPS_MAX).copied();
     let mut outcome =

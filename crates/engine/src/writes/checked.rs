@@ -5,10 +5,10 @@ use crate::handle::terms::Terms;
 use arrow_array::ArrayRef;
 use bytes::Bytes;
 use std::borrow::Cow;
-use std::num::NonZeroU32;
+use std::num::{NonZeroU32, NonZeroU64};
 use vicinal_filter::RowFilter;
 use vicinal_segment::{RowKeys, RowNames, fixed_keys};
-use vicinal_shard::command::format::{Kind, Part, PartKind, with_digest};
+use vicinal_shard::command::format::{Kind, Part, PartKind, with_digest, with_undone};
 use vicinal_shard::command::{self, CheckedRows, CheckedUpdate, Header};
 use vicinal_shard::{Selection, Write, validate};
 use vicinal_types::{CollectionSpec, ColumnId, Error, Ids, Result, Schema, TenantKey, Version};
@@ -22,6 +22,7 @@ pub(super) struct Checked<'a> {
     /// The version that it expects of each row.
     versions: Option<Cow<'a, [Version]>>,
     digest: Option<NonZeroU32>,
+    undone: Option<NonZeroU64>,
     /// The other rows that an upsert deletes.
     replaced: Option<&'a RowFilter>,
 }
@@ -68,7 +69,7 @@ impl<'a> Checked<'a> {
                 Body::Update(Cow::Borrowed(&update.rows), validate::update(schema, update)?)
             }
         };
-        Ok(Self { body, guard, key, versions: None, digest: None, replaced: None })
+        Ok(Self { body, guard, key, versions: None, digest: None, undone: None, replaced: None })
     }
 
     /// The same write with the versions and the digest that its caller has named.
@@ -79,9 +80,12 @@ impl<'a> Checked<'a> {
             Some((count, Some(rows))) if count != rows => Err(Error::invalid(format!(
                 "the write has {count} versions for {rows} rows; give one for each id"
             ))),
-            Some(_) | None => {
-                Ok(Self { versions: versions.map(Cow::Borrowed), digest: terms.digest, ..self })
-            }
+            Some(_) | None => Ok(Self {
+                versions: versions.map(Cow::Borrowed),
+                digest: terms.digest,
+                undone: terms.undone,
+                ..self
+            }),
         }
     }
 
@@ -185,7 +189,7 @@ impl<'a> Checked<'a> {
     /// # Errors
     /// `Invalid` for the filter of a delete or an update.
     pub(super) fn encode(self, header: &Header, schema: &Schema) -> Result<Bytes> {
-        let Self { body, mut guard, versions, digest, .. } = self;
+        let Self { body, mut guard, versions, digest, undone, .. } = self;
         guard.extend(versions.map(|versions| command::versions_part(versions.iter().copied())));
         let command = match body {
             Body::Rows(kind, rows) => Ok(command::encode_rows(header, kind, &rows, guard)),
@@ -197,7 +201,7 @@ impl<'a> Checked<'a> {
                 command::encode_update(header, schema, &rows, &update, guard)
             }
         };
-        command.map(|command| with_digest(command, digest))
+        command.map(|command| with_undone(with_digest(command, digest), undone))
     }
 }
 

@@ -39,6 +39,9 @@ pub(super) struct Changed<'a> {
     cursor: String,
     /// Whether every write has come that was acknowledged before this request.
     is_caught_up: bool,
+    /// The times of the erasures since the cursor. The deletes of their rows have come.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    erasures: Vec<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -93,6 +96,11 @@ pub(super) async fn changes(
         added_columns: &page.added_columns,
         cursor: next_of(&page.cursor).unwrap_or_default(),
         is_caught_up: page.is_caught_up,
+        erasures: page
+            .erasures
+            .iter()
+            .filter_map(|of| vicinal_filter::print_timestamp(of.time_us))
+            .collect(),
     };
     let text = asked.json(&changed, page.encoded_len())?.into();
     Ok(Reply::Json { text, has_vectors: tables.iter().any(Table::has_vectors) })

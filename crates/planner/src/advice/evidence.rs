@@ -69,6 +69,23 @@ pub struct Moment {
     pub traces_dropped: u64,
 }
 
+/// A server's role as a standby.
+#[derive(Clone, Debug, Default)]
+pub struct StandbySigns {
+    /// Empty if it covers all databases.
+    pub database: String,
+    /// The addresses of its primary.
+    pub source: String,
+    /// The process that may write it. Empty if none has begun to.
+    pub owner: String,
+    /// It has every write that is older.
+    pub lag_s: u64,
+    /// What is not wholly copied.
+    pub partial: Vec<String>,
+    /// What its sync cannot do now.
+    pub failures: Vec<String>,
+}
+
 /// A node's settings and state.
 #[derive(Clone, Debug, Default)]
 pub struct NodeSigns {
@@ -116,6 +133,8 @@ pub struct NodeSigns {
     pub has_backups_beside_data: bool,
     /// The last copies of collections whose names have gone to others.
     pub held_backups: Vec<String>,
+    /// Its roles as a standby.
+    pub standbys: Vec<StandbySigns>,
     /// The RPCs of the requests that work on behind their deadlines, and for how long, ascending.
     pub overdue: Vec<(&'static str, std::time::Duration)>,
     /// Why the collector last refused traces.

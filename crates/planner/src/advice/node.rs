@@ -45,7 +45,7 @@ pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
 }
 
 /// A finding about the node that has no gain.
-fn plain(
+pub(super) fn plain(
     rule: &'static str,
     priority: Priority,
     [sign, cause, advice, command]: [&str; 4],

@@ -121,6 +121,9 @@ const CASES: &[Case] = &[
     ("backup_failed", 0, 1, |it, n| it.node.backup_failure = (n > 0).then(|| "it is full".to_owned())),
     ("backup_late", 1_020, 1_021, |it, n| (it.node.unsaved_s, it.node.backup_interval_s) = (Some(n), 60)),
     ("backups_beside_data", 0, 1, |it, n| it.node.has_backups_beside_data = n > 0),
+    ("standby", 0, 1, |it, n| it.node.standbys.extend((n > 0).then(standby))),
+    ("standby_late", 0, 61, |it, n| it.node.standbys.extend((n > 0).then(|| StandbySigns { lag_s: n, ..standby() }))),
+    ("standby_partial", 0, 1, |it, n| it.node.standbys.extend((n > 0).then(|| StandbySigns { partial: vec!["default/docs".to_owned()], ..standby() }))),
     ("backup_held", 0, 1, |it, n| it.node.held_backups.extend((0..n).map(|_| "`docs`".to_owned()))),
     ("traces_dropped", 6, 7, |it, n| last(it, n, |it| it.traces_dropped = 1)),
     ("level_held", 10, 9, |it, n| it.node.levels = Some((u32::try_from(n).unwrap(), 10))),
@@ -297,4 +300,9 @@ fn a_level_that_is_held_below_17_names_the_risk_of_cookies_90() {
         evidence.node.levels = Some((held, 18));
         assert_eq!(examine(&evidence)[0].cause.contains("cookies"), is_named);
     }
+}
+
+fn standby() -> StandbySigns {
+    let owner = "process 7 at 127.0.0.1".to_owned();
+    StandbySigns { source: "primary:7878".to_owned(), owner, lag_s: 60, ..StandbySigns::default() }
 }

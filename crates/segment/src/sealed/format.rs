@@ -117,6 +117,49 @@ pub fn write_segment(
     writer.finish()
 }
 
+/// Writes rows that have [only their names](Rows::names_of), and makes the file durable; returns its bytes.
+pub fn write_names(
+    disk: &Arc<dyn Disk>,
+    path: &Path,
+    file: u64,
+    rows: &Rows,
+) -> Result<u64, SegmentError> {
+    let kept = Vec::from_iter(0..rows.len());
+    let parts = [SegmentPart { rows, hashes: None, kept, downloaded: None }];
+    let order = &SegmentPart::arrange(&parts);
+    assert!((0..rows.len()).all(|row| order.place(row) == row), "the names come from one file");
+    let mut writer = SectionWriter::create(Arc::clone(disk), path, file)?;
+    for (column, keys) in &rows.scalars {
+        write_column(&mut writer, SCALARS + column.0, (std::slice::from_ref(keys), order))?;
+    }
+    write_ids(&mut writer, (&parts, order))?;
+    writer.finish()
+}
+
+/// Reads what [`write_names`] has written.
+///
+/// # Errors
+/// `Corrupt` if a section is missing, damaged or contradicts the others.
+pub fn read_names(file: &SectionFile, schema: &Schema) -> Result<Rows> {
+    let file = Reader { file };
+    let ids = file.column(IDS)?;
+    if columns::array_to_ids(&ids, schema.id_type()).is_none() {
+        return Err(file.wrong("the id column"));
+    }
+    let mut scalars = Vec::new();
+    for (key, scalar, _) in schema.scalars().filter(|(column, ..)| column.is_shard_key) {
+        let keys = file.column(SCALARS + key.id.0)?;
+        if keys.len() != ids.len() || keys.data_type() != &scalar.arrow() {
+            return Err(file.wrong("the shard key"));
+        }
+        scalars.push((key.id, keys));
+    }
+    let versions = read_versions(&file.section(VERSIONS)?, ids.len());
+    let versions = versions.ok_or_else(|| file.wrong("the version section"))?;
+    let key = schema.shard_key().map(|key| key.id);
+    Ok(Rows { ids, versions, vectors: Vec::new(), scalars, far: None, key })
+}
+
 fn write_vectors(
     writer: &mut SectionWriter,
     (parts, order): Ordered<'_>,

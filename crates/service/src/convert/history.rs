@@ -6,10 +6,11 @@ use super::{
 };
 use vicinal_api::v1;
 use vicinal_engine::{
-    Changed, Changes, ChangesPage, Collection, FeedCursor, FeedStart, FeedVersions, History,
-    KeptDrop, PastWrite, RowChange, RowFilter, Slip, Undo, VerifiedReplica,
+    Changed, Changes, ChangesPage, Collection, ErasureNote, ErasureScope, FeedCursor, FeedStart,
+    FeedVersions, History, KeptDrop, PastWrite, RowChange, RowFilter, RowNames, Slip, Undo,
+    VerifiedReplica,
 };
-use vicinal_types::{Error, GroupId, Result, RowBatch};
+use vicinal_types::{Error, GroupId, Result, RowBatch, TenantKey};
 
 /// The positions of one undo. Each shard is sent its own.
 const POSITIONS_MAX: usize = 65_536;
@@ -142,9 +143,56 @@ pub(crate) fn changes_out(page: ChangesPage) -> Result<v1::ChangesResponse> {
         cursor: page.cursor.encode(),
         is_caught_up: page.is_caught_up,
         declaration,
-        time_us: 0,
         added_columns: page.added_columns.unwrap_or_default(),
+        ..Default::default()
     })
+}
+
+/// The tenants and rows of one erasure. The catalogue and the manifests keep a hash of each.
+const ERASED_MAX: usize = 1_000;
+
+fn check_erased(count: usize) -> Result<()> {
+    if count <= ERASED_MAX {
+        return Ok(());
+    }
+    Err(Error::invalid(format!(
+        "the erasure names {count} rows, the limit is {ERASED_MAX}; erase in parts, or the whole tenant or collection"
+    )))
+}
+
+pub(crate) fn erased_rows_in(
+    collection: &Collection,
+    ids: &v1::Ids,
+    key: Option<&TenantKey>,
+) -> Result<ErasureScope> {
+    let ids = super::rows::write_ids_in(collection, Some(ids.clone()))?;
+    check_erased(ids.len())?;
+    if ids.is_empty() {
+        return Err(Error::invalid("`ids` is empty; to erase all deleted rows, leave it out"));
+    }
+    if let Some(column) = collection.spec.schema.shard_key().filter(|_| key.is_none()) {
+        return Err(Error::invalid(format!(
+            "ids belong to a tenant; give its `{}` as `key`",
+            column.name
+        )));
+    }
+    Ok(ErasureScope::of_rows(RowNames::new(&ids, key).iter()))
+}
+
+pub(crate) fn erasure_in(erasure: v1::Erasure) -> Result<ErasureScope> {
+    check_erased(erasure.tenant_hashes.len() + erasure.row_hashes.len())?;
+    Ok(ErasureScope {
+        tenants: erasure.tenant_hashes.into_iter().collect(),
+        rows: erasure.row_hashes.into_iter().collect(),
+    })
+}
+
+pub(crate) fn erasure_out(note: ErasureNote) -> v1::Erasure {
+    v1::Erasure {
+        time_us: micros_out(note.micros),
+        tenant_hashes: note.scope.tenants.into_iter().collect(),
+        row_hashes: note.scope.rows.into_iter().collect(),
+    }
 }
 
 pub(crate) fn micros_out(micros: u64) -> i64 {

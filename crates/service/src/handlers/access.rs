@@ -18,6 +18,7 @@ impl Service {
         call: &Call,
         edit: impl FnOnce(&mut Registry) -> Result<(T, String)> + Send + 'static,
     ) -> Result<T> {
+        self.admit_access_change(call)?;
         let (auth, context) = (Arc::clone(&self.auth), call.place());
         let (cancel, need) = (self.local.cancel(call, 0), call.rpc().requirement());
         self.changing(call, &cancel, move |_| {

@@ -76,6 +76,7 @@ impl Service {
         self.complete_models(call, place, &mut given.vectors, request.options.as_ref()).await?;
         let spec = convert::spec_in(Some(given), self.defaults)?;
         call.require(Object::Collection(&database, &spec.name))?;
+        self.admit_change(call, &database)?;
         let id = self
             .change(call, request.options.as_ref(), move |engine, request_id| {
                 engine.create_with_notes(&database, spec, notes.as_deref(), request_id)
@@ -115,6 +116,9 @@ impl Service {
         self.complete_models(call, place, &mut given.vectors, request.options.as_ref()).await?;
         let spec = convert::spec_in(Some(given), self.defaults)?;
         let mode = ApplyMode { dry_run: request.dry_run, drop_columns: request.drop_columns };
+        if !mode.dry_run {
+            self.admit_change(call, &database)?;
+        }
         let applied = self
             .change(call, request.options.as_ref(), move |engine, request_id| match notes {
                 Some(notes) => engine.apply_with_notes(spec, notes, mode, request_id),
@@ -178,6 +182,7 @@ impl Service {
         self.settle_id(call, "DropCollection", &mut request, |asked| &mut asked.options).await?;
         let (database, name) = (request.database, request.collection);
         call.require(Object::Collection(&database, &name))?;
+        self.admit_drop(call, &database, &name)?;
         let kept = self
             .change(call, request.options.as_ref(), move |engine, request_id| {
                 engine.drop_collection(&database, &name, request_id)
@@ -204,6 +209,8 @@ impl Service {
         call.require(new)?;
         call.require(Object::Collection(&database, &collection))?;
         self.catch_up(call, options.as_ref()).await?;
+        self.admit_change(call, &database)?;
+        self.admit_change(call, &new_database)?;
         self.change(call, options.as_ref(), move |engine, request_id| {
             let to = (new_database.as_str(), new_name.as_str());
             engine.rename_collection((&database, &collection), to, request_id)
@@ -223,6 +230,7 @@ impl Service {
         // Without the right on its name, a caller could take over the alias of another.
         call.require(Object::Collection(&database, &alias))?;
         call.require(Object::Collection(&database, &name))?;
+        self.admit_change(call, &database)?;
         let previous = self
             .change(call, request.options.as_ref(), move |engine, request_id| {
                 engine.set_alias(&database, &alias, &name, request_id)
@@ -239,6 +247,7 @@ impl Service {
         self.settle_id(call, "DropAlias", &mut request, |asked| &mut asked.options).await?;
         let (database, alias) = (request.database, request.alias);
         call.require(Object::Collection(&database, &alias))?;
+        self.admit_change(call, &database)?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {
             engine.drop_alias(&database, &alias, request_id)
         })

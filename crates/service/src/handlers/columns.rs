@@ -103,6 +103,7 @@ impl Service {
         options: Option<&v1::WriteOptions>,
     ) -> Result<()> {
         call.require(Object::Collection(notes.database(), notes.collection()))?;
+        self.admit_change(call, notes.database())?;
         self.change(call, options, move |engine, id| engine.set_notes(notes, change, id)).await
     }
 
@@ -134,6 +135,7 @@ impl Service {
         };
         self.catch_up(call, options).await?;
         let name = call.own_name(&self.local.engine, &database, &name)?;
+        self.admit_change(call, &database)?;
         self.change(call, options, move |engine, request_id| {
             engine.change_columns(&database, &name, change, request_id).map(|(_, kept)| kept)
         })

@@ -28,6 +28,7 @@ impl Service {
         let name = request.database;
         call.require(Object::Database(&name))?;
         check_object_name("database", &name)?;
+        self.admit_change(call, &name)?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {
             engine.create_database(&name, notes.as_deref(), request_id)
         })
@@ -41,6 +42,7 @@ impl Service {
         notes: Vec<u8>,
     ) -> Result<()> {
         call.require(Object::Database(&read.name))?;
+        self.admit_change(call, &read.name)?;
         self.change(call, None, move |engine, _| engine.set_database_notes(&read, &notes)).await
     }
 
@@ -52,6 +54,7 @@ impl Service {
         self.settle_id(call, "DropDatabase", &mut request, |asked| &mut asked.options).await?;
         let name = request.database;
         call.require(Object::Database(&name))?;
+        self.admit_change(call, &name)?;
         self.change(call, request.options.as_ref(), move |engine, request_id| {
             engine.drop_database(&name, request_id)
         })
@@ -71,6 +74,7 @@ impl Service {
                 name: database.name.clone(),
                 database_id: database.id.0,
                 collections: u32::try_from(count).expect("collections are few"),
+                notes_version: database.notes.version(),
             }
         };
         let databases = self.visible_databases(call).into_iter().map(summary).collect();

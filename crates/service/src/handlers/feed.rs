@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use vicinal_api::v1;
 use vicinal_config::Config;
-use vicinal_engine::FeedCursor;
+use vicinal_engine::{ErasureScope, FeedCursor};
 use vicinal_gate::{Call, Tokens};
 use vicinal_types::{Error, Reason, Result};
 
@@ -66,13 +66,14 @@ impl Service {
             clock.now() + Duration::from_millis(wait_ms.into()).min(time_left - time_left / 5);
         let mut declaration = None;
         let page = loop {
-            let time_us = convert::micros_out(clock.unix_micros());
-            let mut page =
-                v1::ChangesResponse { time_us, ..self.read(call, request.clone()).await? };
+            let mut page = self.read_page(call, &request).await?;
             self.auth.lease(&call.place().record, Tokens::MustStayValid).check().await?;
             // A read without a cursor only finds one.
             let has_news = !request.cursor.is_empty()
-                && (!page.changes.is_empty() || !page.is_caught_up || page.declaration.is_some());
+                && (!page.changes.is_empty()
+                    || !page.is_caught_up
+                    || page.declaration.is_some()
+                    || !page.erasures.is_empty());
             declaration = page.declaration.take().or(declaration);
             (request.cursor, request.since_us) = (page.cursor.clone(), None);
             if has_news || page.is_caught_up && !self.await_change(call, &request, end).await? {
@@ -85,6 +86,46 @@ impl Service {
         });
         call.note_rows(ids.map(|ids| convert::ids_of(Some(ids)).len() as u64).sum());
         self.local.fits(page)
+    }
+
+    /// Reads a page, and adds what the catalogue knows.
+    async fn read_page(
+        &self,
+        call: &Call,
+        request: &v1::ChangesRequest,
+    ) -> Result<v1::ChangesResponse> {
+        let engine = &self.local.engine;
+        let find = || call.granted(engine, &request.database, &request.collection).ok();
+        let time_us = convert::micros_out(self.local.clock.unix_micros());
+        let told = FeedCursor::decode(&request.cursor).map_or(0, |cursor| cursor.erased_micros);
+        // They are looked up first, so a page that has caught up has the deletes of their rows.
+        let before = find();
+        let mut erasures =
+            before.as_ref().map_or(Vec::new(), |of| engine.erasures_after(of.id, told));
+        let mut page = v1::ChangesResponse { time_us, ..self.read(call, request.clone()).await? };
+        // These are looked up last, so they know the partitions of its rows.
+        page.notes_version = find().map_or(0, |collection| collection.notes.version());
+        if request.cursor.is_empty() {
+            erasures.retain(|of| {
+                request.since_us.is_none_or(|start| of.micros <= start.unsigned_abs())
+            });
+        } else if !page.is_caught_up {
+            erasures.clear();
+        }
+        let mut cursor = FeedCursor::decode(&page.cursor)?;
+        cursor.erased_micros = erasures.last().map_or(told, |last| last.micros);
+        page.cursor = cursor.encode();
+        if request.cursor.is_empty() {
+            return Ok(page);
+        }
+        // A hash would let a reader test guesses about rows that it may not see.
+        if before.is_some_and(|collection| collection.row_rule().is_some()) {
+            erasures.iter_mut().for_each(|erasure| erasure.scope = ErasureScope::default());
+        }
+        let key = request.key.clone().map(convert::key_in).transpose()?;
+        erasures.retain(|erasure| erasure.scope.meets(key.as_ref().map(std::slice::from_ref)));
+        page.erasures = erasures.into_iter().map(convert::erasure_out).collect();
+        Ok(page)
     }
 
     /// Waits until another read is worth it. False if the time is over.

@@ -6,10 +6,12 @@ use crate::convert;
 use crate::route::Name;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
-use vicinal_engine::{Cloned, Engine, Erased, Erasure, KeptDrop, SnapshotCollection, UndoOutcome};
+use vicinal_engine::{
+    Cloned, Engine, Erased, Erasure, ErasureScope, KeptDrop, SnapshotCollection, UndoOutcome,
+};
 use vicinal_gate::Call;
 use vicinal_snapshots::Listed;
-use vicinal_types::{Cancel, Error, ErrorKind, Reason, Result, TenantKey};
+use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, Reason, Result, TenantKey};
 
 /// Calls of one caller at once. Each keeps a thread, and some keep memory for every row that has changed.
 pub(super) const CALLS_MAX: usize = 16;
@@ -74,6 +76,7 @@ impl Service {
         let into = if into.is_empty() { collection.clone() } else { into };
         // Grants go by name, so the rows change hands.
         call.require(Object::Collection(&database, &into))?;
+        self.check_sync(call, &database)?;
         let at = convert::moment_in(request.at_us, request.ago_us, self.local.clock.unix_micros())?;
         let (name, mut answer) = (into.clone(), v1::CloneCollectionResponse::default());
         call.add_detail(format_args!("into {}", Object::Collection(&database, &into)));
@@ -99,6 +102,7 @@ impl Service {
                 .fresh_collection(call, Name { database: &database, name: &collection })
                 .await?;
             call.require(Object::Collection(&database, &original.spec.name))?;
+            answer.warnings.extend(at.and_then(|at| self.warn_of_erasures(original.id, at)));
             self.lengthy(call, move |_, cancel| original.clone_as(&name, at, cancel)).await?
         };
         answer.warnings.extend(lacks_ttl.then(|| {
@@ -118,6 +122,13 @@ impl Service {
         })
     }
 
+    fn warn_of_erasures(&self, collection: CollectionId, micros: u64) -> Option<String> {
+        let erasures = self.local.engine.erasures_after(collection, micros);
+        // After an erasure of all rows, a moment that lacks some is refused.
+        let may_lack = erasures.iter().any(|erasure| !erasure.scope.is_all());
+        may_lack.then(|| "the copy lacks the rows that were erased after that moment".to_owned())
+    }
+
     pub(crate) async fn undo(
         &self,
         call: &Call,
@@ -129,12 +140,18 @@ impl Service {
             .await?;
         call.note_filter(request.filter.as_ref());
         note_undo(call, &request, began)?;
+        if !request.dry_run {
+            self.admit_change(call, &collection.database)?;
+        }
         let undo = convert::undo_in(request, &collection, began)?;
-        let UndoOutcome { restored, removed, skipped, positions } =
+        let UndoOutcome { restored, removed, skipped, positions, erased_micros } =
             self.lengthy(call, move |_, cancel| collection.undo(&undo, cancel)).await?;
         call.note_rows(restored + removed);
         let (positions, began_us) = (convert::positions_out(positions), convert::micros_out(began));
-        Ok(v1::UndoResponse { restored, removed, skipped, positions, began_us })
+        let warnings = Vec::from_iter(erased_micros.map(|_| {
+            "rows were erased since; they do not come back, and rows that may have replaced them are skipped".to_owned()
+        }));
+        Ok(v1::UndoResponse { restored, removed, skipped, positions, began_us, warnings })
     }
 
     pub(crate) async fn erase(
@@ -142,15 +159,34 @@ impl Service {
         call: &Call,
         request: v1::EraseRequest,
     ) -> Result<v1::EraseResponse> {
-        let v1::EraseRequest { database, collection, key, dropped } = request;
+        let v1::EraseRequest { database, collection, key: tenant, dropped, ids, repeat } = request;
         self.catch_up(call, None).await?;
         let name =
             if dropped { collection } else { self.managed_name(call, &database, &collection)? };
         call.require(Object::Collection(&database, &name))?;
+        self.check_sync(call, &database)?;
+        let key = tenant.clone().map(convert::key_in).transpose()?;
+        let only = match (&ids, repeat) {
+            (None, None) => ErasureScope::default(),
+            (None, Some(repeat)) if key.is_none() && !dropped => convert::erasure_in(repeat)?,
+            (Some(ids), None) if !dropped => {
+                let collection = self.local.engine.collection(&database, &name)?;
+                convert::erased_rows_in(&collection, ids, key.as_ref())?
+            }
+            _ => {
+                return Err(Error::invalid(
+                    "give only one of `ids`, `repeat` and `dropped`, and no `key` with `repeat`",
+                ));
+            }
+        };
+        call.add_details(
+            (!only.is_all()).then(|| format!("rows or tenants {}", only.hash_count())),
+        );
         let erasure = Erasure {
+            only,
             database,
             name,
-            key: key.map(convert::key_in).transpose()?,
+            key,
             only_dropped: dropped,
             spares_orphans: !call.has(Right::Admin, Object::Everything),
         };
@@ -160,7 +196,9 @@ impl Service {
         let erased = self.lengthy(call, move |engine, cancel| engine.erase(&asked, cancel)).await?;
         call.add_details((erased.drops > 0).then(|| format!("drops {}", erased.drops)));
         let mut answer = self.erased_out(call, &erasure, erased).await;
-        if let Some(key) = erasure.key.as_ref().filter(|_| !dropped) {
+        if let Some(ids) = ids {
+            answer.warnings.extend(self.warn_of_live_rows(call, &erasure, ids, tenant).await);
+        } else if let Some(key) = erasure.key.as_ref().filter(|_| !dropped) {
             answer.warnings.extend(match self.count_tenant(call, &erasure, key).await {
                 Ok(0) => None,
                 Ok(rows) => Some(format!(
@@ -171,6 +209,34 @@ impl Service {
             });
         }
         Ok(answer)
+    }
+
+    async fn warn_of_live_rows(
+        &self,
+        call: &Call,
+        erasure: &Erasure,
+        ids: v1::Ids,
+        key: Option<v1::Value>,
+    ) -> Option<String> {
+        let mut options = v1::ReadOptions::default();
+        options.set_consistency(v1::Consistency::Strong);
+        let request = v1::GetRequest {
+            database: erasure.database.clone(),
+            collection: erasure.name.clone(),
+            options: Some(options),
+            ids: Some(ids),
+            key,
+            ..Default::default()
+        };
+        let found =
+            self.router.read(call, request).await.map(|found| found.rows.unwrap_or_default());
+        match found.map(|rows| convert::ids_of(rows.ids.as_ref()).len()) {
+            Ok(0) => None,
+            Ok(rows) => Some(format!(
+                "{rows} of these ids still have live rows, which an erasure leaves; to remove them too, delete them and erase again"
+            )),
+            Err(error) => Some(format!("these ids may still have live rows: {error}")),
+        }
     }
 
     async fn count_tenant(&self, call: &Call, erasure: &Erasure, key: &TenantKey) -> Result<u64> {
@@ -193,18 +259,10 @@ impl Service {
         erasure: &Erasure,
         erased: Erased,
     ) -> v1::EraseResponse {
-        let Erased { segments, drops, spared, objects, clones, families, marks, snapshotting } =
-            erased;
-        let mut answer = v1::EraseResponse { segments, drops, objects, ..Default::default() };
-        answer.warnings.extend((spared > 0).then(|| {
-            "drops of an earlier database of this name stay; an admin's erase removes them"
-                .to_owned()
-        }));
-        answer.warnings.extend(snapshotting.iter().map(|node| {
-            format!(
-                "a snapshot that node {node} has not finished may have the rows; erase again later to learn its id"
-            )
-        }));
+        let warnings = warnings_of(&erased);
+        let Erased { segments, drops, objects, clones, families, marks, .. } = erased;
+        let mut answer =
+            v1::EraseResponse { segments, drops, objects, warnings, ..Default::default() };
         let mut snapshots = self.snapshots.list("").await.unwrap_or_else(|error| {
             answer
                 .warnings
@@ -331,6 +389,24 @@ impl Service {
         call.record().facts.lock().change_outcome = None;
         outcome
     }
+}
+
+fn warnings_of(erased: &Erased) -> Vec<String> {
+    let spared = "drops of an earlier database of this name stay; an admin's erase removes them";
+    let names = "the ids and shard keys of the rows stay on the disk for history.keep_s, since history.store_erased_ids is set";
+    let untold =
+        "below feature level 18 the feed does not tell of an erasure, so erase on a standby too";
+    let fixed = [
+        (erased.spared > 0).then_some(spared),
+        erased.stores_names.then_some(names),
+        (!erased.is_noted).then_some(untold),
+    ];
+    let unfinished = erased.snapshotting.iter().map(|node| {
+        format!(
+            "a snapshot that node {node} has not finished may have the rows; erase again later to learn its id"
+        )
+    });
+    fixed.into_iter().flatten().map(str::to_owned).chain(unfinished).collect()
 }
 
 /// Grants go by name, and the name of a dropped database may have gone to somebody else.

@@ -171,6 +171,7 @@ impl Native {
     ) -> Boxed<'static, Result<()>> {
         self.run("Rows.Insert", |service, call| async move {
             call.granted(service.engine(), notes.database(), notes.collection())?;
+            service.admit_change(&call, notes.database())?;
             let (column, index) =
                 convert::new_column_in(Some(column), None, None, service.local.index)?;
             let change = Some(ColumnChange::Add(Box::new(column), index));

@@ -121,8 +121,12 @@ impl Service {
             let (database, name) = wanted.names(&stored.collection);
             format!("{} into {}", object(stored), Object::Collection(&database, &name))
         }));
+        let admit = || {
+            let mut names = chosen.iter().map(|stored| wanted.names(&stored.collection));
+            names.try_for_each(|(database, _)| self.admit_change(call, &database))
+        };
         if call.has(Right::Admin, Object::Everything) {
-            return Ok(warnings);
+            return admit().map(|()| warnings);
         }
         if chosen.is_empty() {
             // The error of the restore would list the snapshot's collections.
@@ -141,7 +145,7 @@ impl Service {
                 stored.collection.aliases.iter().filter(|_| wanted.aliases).chain([name]);
             names.try_for_each(|name| call.require(Object::Collection(database, name)))?;
         }
-        Ok(warnings)
+        admit().map(|()| warnings)
     }
 }
 

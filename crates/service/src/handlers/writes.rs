@@ -101,6 +101,7 @@ impl Service {
         place: &Place,
         parse: impl FnOnce(&Collection) -> Result<Write>,
     ) -> Result<WriteOutcome> {
+        self.admit_change(call, &collection.database)?;
         let (key, versions) =
             (place.key.as_ref(), convert::versions_in(collection.id, &place.versions)?);
         let collection =
@@ -116,8 +117,9 @@ impl Service {
         let mut write = parse(&collection)?;
         look()?;
         let asking = Asking { call, cancel, collection: &collection };
+        // A sync copies rows as they are, also those without a vector.
         let mut made = match collection.spec.schema.embeddings().count() {
-            0 => Default::default(),
+            count if count == 0 || call.record().sync.is_some() => Default::default(),
             // Boxed, so that other writes do not carry this state.
             _ => Box::pin(self.embed_rows(asking, key, &mut write)).await?,
         };

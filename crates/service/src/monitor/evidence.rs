@@ -63,6 +63,7 @@ impl Monitor {
             missing_rows: engine.missing_rows(),
             short_history: engine.history_figures().cut_short,
             history_room: engine.history_figures().small_room,
+            standbys: engine.standby_signs(),
             closed_shards: engine.closed_shards(),
             lagging,
             ..settings_signs(&self.config, &self.files)

@@ -30,6 +30,7 @@
 //! |      … |     … | the parts' bytes, each starting at a multiple of 64     |
 //! |      … |     4 | the digest of its request, or nothing; programs that do |
 //! |        |       | not know it pass it over                                |
+//! |      … |     8 | or, of an undo: the first log index that it takes back  |
 //!
 //! Parts: 1 ids (a column), 2 vectors (rows × row bytes), 3 norms (rows × f32),
 //! 4 scalars (a column), 5 text (JSON of a fence, a layout or a catalogue command), 6 filter (JSON of its
@@ -60,8 +61,8 @@
 
 mod additions;
 
-pub use additions::with_digest;
-pub(crate) use additions::{decode_versions, digest_of, encode_versions, with_parts};
+pub(crate) use additions::{decode_versions, digest_of, encode_versions, undone_by, with_parts};
+pub use additions::{with_digest, with_undone};
 
 use super::clock::CommandTime;
 use bytes::Bytes;
@@ -73,7 +74,7 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 pub const VERSION: u16 = 1;
 
 /// The highest feature level that this node can apply. The catalogue decides which may be written.
-pub const FEATURE_LEVEL: u32 = 17;
+pub const FEATURE_LEVEL: u32 = 18;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
@@ -94,6 +95,7 @@ const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [
     [0, 23, 0],
     [0, 26, 0],
     [0, 30, 0],
+    [0, 36, 0],
     [0, 36, 0],
 ];
 

@@ -1,7 +1,7 @@
 //! Takes deleted rows out of a shard's files for good.
 
-use super::Shard;
 use super::write::SealedState;
+use super::{Shard, ShardErasure};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_types::{Result, SegmentId, TenantKey};
@@ -10,8 +10,8 @@ use vicinal_types::{Result, SegmentId, TenantKey};
 const SEED_ABANDONED: Duration = Duration::from_secs(5);
 
 impl Shard {
-    /// The segments that still hold rows which were deleted up to an index, or dropped columns. With a key,
-    /// only that tenant's rows count. None while it cannot tell, or a reader keeps replaced files.
+    /// The segments that still hold rows which were deleted up to an index, or dropped columns. Only
+    /// the rows of the scope count, all of which have the key if one is given. None while it cannot tell, or a reader keeps replaced files.
     ///
     /// It also begins to write the `due` segments anew. Those of all replicas belong there, since only the
     /// leader can.
@@ -20,10 +20,11 @@ impl Shard {
     /// If a flush or a merge fails, or has no room.
     pub fn unerased(
         self: &Arc<Self>,
-        index: u64,
+        erasure: ShardErasure<'_>,
         key: Option<&TenantKey>,
         due: &[SegmentId],
     ) -> Result<Option<Vec<SegmentId>>> {
+        let ShardErasure { index, scope, .. } = erasure;
         self.files.forget_listings(Duration::ZERO);
         self.tend_staging(self.base.clock.now(), SEED_ABANDONED);
         self.view().check_whole()?;
@@ -35,10 +36,11 @@ impl Shard {
         let has_some = |of: &&SealedState| {
             let file = &of.view.file;
             let run = key.map_or(0..file.rows.len(), |key| file.run_of(key.into()));
+            let counts = |row: u32| run.contains(&row) && scope.has(file.rows.name(row));
             // The rows of a moved run get no tombstones here when they are deleted.
-            of.moved.iter().any(|moved| run.contains(&moved.start))
-                || of.tombstones_up_to(index).iter().any(|tombstone| run.contains(&tombstone.row))
-                || !run.is_empty() && file.dropped_bytes(schema) > 0
+            of.moved.iter().any(|moved| run.contains(&moved.start) && moved.clone().any(counts))
+                || of.tombstones_up_to(index).iter().any(|tombstone| counts(tombstone.row))
+                || file.dropped_bytes(schema) > 0 && run.clone().any(counts)
         };
         let state = self.base.state.read();
         let segments =
@@ -48,12 +50,12 @@ impl Shard {
         Ok(is_known.then_some(segments))
     }
 
-    /// Ends the past up to an index, or as far as it has rows of a tenant. Call it once no segment is
-    /// [unerased](Self::unerased), since merges add to the past.
+    /// Takes the rows out of the past. Call it once no segment is [unerased](Self::unerased), since merges
+    /// add to the past.
     ///
     /// # Errors
-    /// If the manifest cannot be written.
-    pub fn erase_past(&self, index: u64, key: Option<&TenantKey>) -> Result<()> {
-        self.files.erase_past(index, key)
+    /// If the disk or the store fails.
+    pub fn erase_past(&self, erasure: ShardErasure<'_>) -> Result<()> {
+        self.files.erase_past(erasure, self.collection())
     }
 }

@@ -38,8 +38,8 @@ pub use manifest::applied;
 pub(crate) use manifest::{
     Body, COUNTER_BITS, FileKind, Manifest, MovedRun, SegmentEntry, TombstonesEntry, is_index,
 };
-pub use past::PastFigures;
 pub(crate) use past::{Addition, Ended};
+pub use past::{PastFigures, ShardErasure};
 pub use pins::PinnedShard;
 pub(crate) use planted_bugs::misopen;
 pub use remote::{RemotePin, RemoteShard};
@@ -54,7 +54,7 @@ use super::base::Base;
 use super::{Settings, ShardLog, ShardOptions};
 use lending::Lent;
 use manifest::file_path;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use retired::Retired;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -77,6 +77,9 @@ pub struct Files {
     manifest: Mutex<Manifest>,
     /// Those of the manifest. Rank: a leaf.
     past_figures: Mutex<PastFigures>,
+    /// Shared while a listing is made, and taken by an erasure to replace files of the past. Rank: between
+    /// 0 and 1.
+    listing: RwLock<()>,
     /// Long listings of changes, each with its last use. Rank: a leaf.
     listings: Mutex<Vec<(Instant, Arc<Listing>)>>,
     /// When and why the last flush failed; cleared by one that succeeds. Rank: a leaf.
@@ -110,6 +113,7 @@ impl Files {
             manifest: Mutex::new(manifest),
             flush_failure: Mutex::default(),
             retired: Mutex::default(),
+            listing: RwLock::default(),
             listings: Mutex::default(),
             lent: Mutex::default(),
         }

@@ -42,6 +42,8 @@ pub enum Reason {
     OutOfReach,
     /// The call needs history, and the server keeps none.
     HistoryOff,
+    /// A standby takes changes only from its sync, and any other server takes none from a former one.
+    Standby,
 }
 
 /// The fields of an error, which every protocol carries.
@@ -70,6 +72,7 @@ impl Reason {
         Self::ModelFailed,
         Self::OutOfReach,
         Self::HistoryOff,
+        Self::Standby,
     ];
 
     /// The name in all protocols.
@@ -85,6 +88,7 @@ impl Reason {
             Self::ModelFailed => "MODEL_FAILED",
             Self::OutOfReach => "OUT_OF_REACH",
             Self::HistoryOff => "HISTORY_OFF",
+            Self::Standby => "STANDBY",
         }
     }
 

@@ -66,6 +66,10 @@ impl Engine {
             Ask::EraseLog(of) => return self.erase_log(&of, Box::new(|it| done(json(it)))),
             Ask::Expired { group, by } => json(self.holds_expired(group, &by, cancel)),
             Ask::Snapshotting => json(Ok(self.branches().snapshotted())),
+            Ask::Settle { generation } => {
+                let is_known = self.catalogue().names().roles.generation >= generation;
+                json(Ok((is_known && self.admissions().have_ended(generation)).then_some(true)))
+            }
             Ask::EraseCaches => {
                 self.erase_other_caches();
                 self.resources().filter_cache.clear();

@@ -118,6 +118,25 @@ impl Engine {
         asks.iter().map(|(node, _)| *node).zip(self.ask_each(&asks, cancel)).collect()
     }
 
+    /// Waits until all changes have ended that were let in under earlier roles. Returns the nodes that
+    /// cannot tell, each with the reason.
+    ///
+    /// # Errors
+    /// `Unavailable` if the time is over.
+    pub fn settle_roles(&self, cancel: &Cancel) -> Result<Vec<String>> {
+        let generation = self.catalogue().read(|state| state.roles.generation);
+        let answers = self.ask_all::<bool>(&Ask::Settle { generation }, cancel).into_iter();
+        let silent =
+            answers.filter_map(|(node, answer)| Some(format!("node {node}: {}", answer.err()?)));
+        let silent = Vec::from_iter(silent);
+        if !silent.is_empty() && cancel.check().is_err() {
+            return Err(Error::unavailable(
+                "earlier writes, an undo or a restore are still at work",
+            ));
+        }
+        Ok(silent)
+    }
+
     /// Has the replicas seal their rows, and then asks each.
     pub(super) fn ask_sealed<T: DeserializeOwned>(
         &self,

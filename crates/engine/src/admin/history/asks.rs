@@ -6,7 +6,7 @@ use crate::request::notes::CatalogueNotes;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_filter::Value;
-use vicinal_shard::Moment;
+use vicinal_shard::{ErasureScope, Moment};
 use vicinal_types::{CollectionId, CollectionSpec, GroupId, SegmentId, SlotRange, TenantKey};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -67,6 +67,10 @@ pub(super) enum Ask {
     },
     /// The families of which the node is writing a snapshot. Those nodes refuse it too.
     Snapshotting,
+    /// Answers once all changes have ended that the node let in under earlier roles. From feature level 18 on.
+    Settle {
+        generation: u64,
+    },
 }
 
 /// The rows that have expired by a time, or those of a tenant.
@@ -110,6 +114,11 @@ pub(super) struct Erasing {
     pub(super) live: Option<CollectionId>,
     pub(super) shards: Vec<Sealed>,
     pub(super) key: Option<TenantKey>,
+    /// Narrows it further. A node that does not know this field erases more.
+    #[serde(default, skip_serializing_if = "ErasureScope::is_all")]
+    pub(super) only: ErasureScope,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) stores_names: bool,
 }
 
 /// What the catalogue has of a collection. It is the field `declared` in the label of a drop's branch.
@@ -145,8 +154,24 @@ impl Ask {
             | Self::Renew { .. }
             | Self::EraseLog(_)
             | Self::EraseCaches
+            | Self::Settle { .. }
             | Self::Snapshotting => Vec::new(),
         }
+    }
+}
+
+impl Erasing {
+    pub(super) fn scope(&self) -> ErasureScope {
+        if self.only.is_all() {
+            ErasureScope::of_tenant(self.key.as_ref())
+        } else {
+            self.only.clone()
+        }
+    }
+
+    /// The collections that go as a whole.
+    pub(super) fn dropped(&self) -> impl Iterator<Item = CollectionId> {
+        self.collections.iter().copied().filter(|id| Some(*id) != self.live)
     }
 }
 

@@ -7,7 +7,7 @@ use super::asking::{PAUSE_MAX, first_answers};
 use super::asks::{Ask, Erasing};
 use super::drops::{Drops, KeptDrop};
 use crate::admin::snapshot::Kin;
-use crate::catalogue::{CatalogueCommand, database_name};
+use crate::catalogue::{CatalogueCommand, ErasureCommand, Names, database_name};
 use crate::cluster::names_of;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
@@ -15,7 +15,7 @@ use crate::peers::format::StoreAsk;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use vicinal_shard::{Reply, Shard};
+use vicinal_shard::{ErasureScope, Reply, Shard, ShardErasure};
 use vicinal_tier::NodeNames;
 use vicinal_types::{
     Cancel, CollectionId, Error, ErrorKind, GroupId, NodeId, Result, SegmentId, TenantKey,
@@ -38,6 +38,8 @@ pub struct Erasure {
     pub name: String,
     /// If only the deleted rows of this tenant have to go.
     pub key: Option<TenantKey>,
+    /// If only those of some tenants or rows have to. With a key, they must all have that.
+    pub only: ErasureScope,
     /// Whether a collection that exists is left alone. The name may then be unknown.
     pub only_dropped: bool,
     /// Whether the drops of a database that was dropped are left alone.
@@ -63,6 +65,10 @@ pub struct Erased {
     pub marks: BTreeSet<String>,
     /// The nodes that are writing such a snapshot, or do not tell.
     pub snapshotting: Vec<NodeId>,
+    /// Whether the ids and shard keys of the rows stay on the disk, for the feed.
+    pub stores_names: bool,
+    /// Whether the feed tells of it, which needs a feature level.
+    pub is_noted: bool,
 }
 
 impl Engine {
@@ -72,7 +78,7 @@ impl Engine {
     /// `NotFound` for the name, `Unavailable` naming a node that is away or fails, `Exhausted` if a segment
     /// or the log cannot be written anew for lack of room. The call can be repeated.
     pub fn erase(&self, erasure: &Erasure, cancel: &Cancel) -> Result<Erased> {
-        let Erasure { database, name, key, only_dropped, spares_orphans } = erasure;
+        let Erasure { database, name, key, only, only_dropped, spares_orphans } = erasure;
         let Drops { mut kept, mut silent } = self.drops(cancel)?;
         silent.pop().map_or(Ok(()), |(node, error)| Err(failed_on(node, &error)))?;
         let is_spared = |drop: &mut KeptDrop| {
@@ -102,31 +108,46 @@ impl Engine {
         let own = live.map(|of| (of.info.id, of.entry.family(of.info.id)));
         let (collections, families): (Vec<_>, Vec<_>) =
             drops.iter().map(|of| (of.collection, of.family)).chain(own).unzip();
-        let erasing =
-            Erasing { collections, live: own.map(|of| of.0), shards: Vec::new(), key: key.clone() };
-        let kin = Kin::new(self.identity().cluster_id, &families, &names);
-        let living = names
-            .all()
-            .filter(|of| Some(of.info.id) != erasing.live && kin.has(of.entry.family(of.info.id)));
-        let dropped = others
-            .iter()
-            .filter(|of| kin.has(of.family))
-            .map(|of| (of.database.clone(), of.name.clone()));
-        let clones = living
-            .map(|of| (of.info.database.clone(), of.info.spec.name.clone()))
-            .chain(dropped)
-            .collect();
+        let erasing = Erasing {
+            collections,
+            live: own.map(|of| of.0),
+            shards: Vec::new(),
+            key: key.clone(),
+            only: only.clone(),
+            stores_names: own.is_some() && self.options().history.stores_erased_ids,
+        };
+        let cluster = self.identity().cluster_id;
+        let kin = self.catalogue().read(|state| Kin::new(cluster, &families, state));
+        let clones = copies(&kin, &names, &others, erasing.live);
         let handle = live.map(|live| self.handle_of(live));
         // It would keep the files that are about to be replaced.
         drop(names);
-        let segments =
-            self.erase_disks(handle.as_ref(), erasing, cancel).map_err(Error::in_doubt)?;
-        let objects = self.erase_objects(&families, cancel).map_err(Error::in_doubt)?;
-        self.on_every_node::<bool>(&Ask::EraseCaches, cancel).map_err(Error::in_doubt)?;
+        let done = self.erase_everywhere(handle.as_ref(), erasing, families, cancel);
+        let done = done.map_err(Error::in_doubt)?;
         let snapshotting = self.snapshotting(&kin, cancel);
         let drops = drops.len() as u64;
-        let marks = kin.marks;
-        Ok(Erased { segments, drops, spared, objects, clones, families, marks, snapshotting })
+        Ok(Erased { drops, spared, clones, marks: kin.marks, snapshotting, ..done })
+    }
+
+    fn erase_everywhere(
+        &self,
+        handle: Option<&CollectionHandle>,
+        erasing: Erasing,
+        families: Vec<CollectionId>,
+        cancel: &Cancel,
+    ) -> Result<Erased> {
+        let Erasing { live, stores_names, .. } = erasing;
+        if let Some(handle) = handle {
+            handle.delete_expired(erasing.key.as_ref(), cancel)?;
+        }
+        // It comes first, since a repeat after a failure may no longer find the drops.
+        let dropped = erasing.dropped().collect();
+        let is_noted =
+            self.note_erasure(ErasureCommand::Begun { live, scope: erasing.scope(), dropped })?;
+        let segments = self.erase_disks(handle, erasing, cancel)?;
+        let objects = self.erase_objects(&families, cancel)?;
+        self.on_every_node::<bool>(&Ask::EraseCaches, cancel)?;
+        Ok(Erased { segments, objects, families, stores_names, is_noted, ..Erased::default() })
     }
 
     /// Ask before the snapshots are listed, so that one which ends in between is not missed.
@@ -160,9 +181,6 @@ impl Engine {
                 .map(|of| (of.group, of.copies.version))
                 .collect())
         };
-        if let Some(handle) = handle {
-            handle.delete_expired(of.key.as_ref(), cancel)?;
-        }
         let mut rewritten = Segments::new();
         loop {
             let (before, shards) = (places()?, handle.map(CollectionHandle::replicas).transpose()?);
@@ -265,11 +283,13 @@ impl Engine {
         let names = self.catalogue().names();
         of.live.and_then(|id| names.numbered(id)).inspect(|live| live.shards.tidy());
         let mut all = Some(Segments::new());
+        let scope = &of.scope();
         for (shard, index) in shards {
+            let erasure = ShardErasure { index, scope, stores_names: of.stores_names };
             let due = Vec::from_iter(
                 due.iter().filter(|(group, _)| *group == shard.group).map(|of| of.1),
             );
-            all = all.zip(shard.unerased(index, of.key.as_ref(), &due)?).map(|(mut all, own)| {
+            all = all.zip(shard.unerased(erasure, of.key.as_ref(), &due)?).map(|(mut all, own)| {
                 all.extend(own.into_iter().map(|segment| (shard.group, segment)));
                 all
             });
@@ -293,9 +313,11 @@ impl Engine {
             return Ok(None);
         };
         if due.is_empty() {
-            shards
-                .iter()
-                .try_for_each(|(shard, index)| shard.erase_past(*index, of.key.as_ref()))?;
+            let scope = &of.scope();
+            for (shard, index) in shards {
+                shard.erase_past(ShardErasure { index, scope, stores_names: of.stores_names })?;
+            }
+            of.dropped().for_each(|id| self.background().erased_names.forget(id));
             self.branches().remove_dropped(|drop| of.collections.contains(&drop.collection))?;
             self.catalogue().remove_stray_forks();
         }
@@ -316,6 +338,20 @@ impl Engine {
             other => done(other.map(|_| None)),
         }
     }
+}
+
+/// The databases and names of the other collections and drops that may have the rows.
+fn copies(
+    kin: &Kin,
+    names: &Names,
+    drops: &[&KeptDrop],
+    own: Option<CollectionId>,
+) -> BTreeSet<(String, String)> {
+    let living =
+        names.all().filter(|of| Some(of.info.id) != own && kin.has(of.entry.family(of.info.id)));
+    let living = living.map(|of| (of.info.database.clone(), of.info.spec.name.clone()));
+    let dropped = drops.iter().filter(|of| kin.has(of.family));
+    living.chain(dropped.map(|of| (of.database.clone(), of.name.clone()))).collect()
 }
 
 fn failed_on(node: NodeId, error: &Error) -> Error {

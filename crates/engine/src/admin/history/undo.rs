@@ -10,13 +10,14 @@ use crate::handle::CollectionHandle;
 use crate::reads::past::{out_of_reach, passing, time_text};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use vicinal_filter::{Expression, Grammar, RowFilter};
 use vicinal_segment::{CompiledFilter, Wanted, fetch};
 use vicinal_shard::{Reply, Reversal, Step, Undone, Write, WriteOutcome};
 use vicinal_storage::Bug;
 use vicinal_tier::{Fetcher, Reach};
-use vicinal_types::{Cancel, Error, ErrorKind, Result, ShardId, Version, limits};
+use vicinal_types::{Cancel, Error, ErrorKind, Result, Schema, ShardId, Version, limits};
 
 /// How often in a row a write is repeated that a node has asked to send later.
 const ATTEMPTS_MAX: u32 = 20;
@@ -52,6 +53,9 @@ pub struct UndoOutcome {
     pub skipped: u64,
     /// Its own writes.
     pub positions: Vec<(ShardId, u64)>,
+    /// The time of an erasure, if it may have taken rows that would have come back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub erased_micros: Option<u64>,
 }
 
 impl UndoOutcome {
@@ -60,6 +64,21 @@ impl UndoOutcome {
         self.removed += more.removed;
         self.skipped += more.skipped;
         self.positions.extend(&more.positions);
+        self.erased_micros = self.erased_micros.max(more.erased_micros);
+    }
+
+    /// The sum of the plans of all shards. It is refused if an erasure has left nothing to do.
+    fn planned(plans: &[(Replica, Self)]) -> Result<Self> {
+        let mut all = Self::default();
+        plans.iter().for_each(|(_, plan)| all.add(plan));
+        match all.erased_micros.filter(|_| all.restored + all.removed + all.skipped == 0) {
+            Some(micros) => Err(Error::invalid(format!(
+                "rows were erased since, and their past goes back only to {}",
+                time_text(micros)
+            ))
+            .reaching_back_to(micros)),
+            None => Ok(all),
+        }
     }
 }
 
@@ -106,8 +125,7 @@ impl CollectionHandle {
             })?;
             Ok((leases, plans))
         })?;
-        let mut outcome = UndoOutcome::default();
-        plans.iter().for_each(|(_, plan)| outcome.add(plan));
+        let mut outcome = UndoOutcome::planned(&plans)?;
         if !undo.dry_run {
             (outcome.restored, outcome.removed) = (0, 0);
             self.take_steps(&leases, &plans, &mut outcome, cancel).map_err(|error| {
@@ -204,6 +222,8 @@ impl CollectionHandle {
         cancel: &Cancel,
     ) -> Result<(Self, Write)> {
         let (live, steps) = (self.live()?, &steps[..steps.len().min(limits::FETCH_ROWS_MAX)]);
+        let steps = steps.chunk_by(|a, b| a.undone == b.undone).next().unwrap_or_default();
+        self.terms.undone = steps.first().and_then(|step| NonZeroU64::new(step.undone));
         let (schema, tiers) = (&live.info.spec.schema, self.engine.background().tiers());
         let sources = Vec::from_iter(steps.iter().map_while(|step| reversal.earlier(step)));
         let (count, write) = if sources.is_empty() {
@@ -270,17 +290,12 @@ impl Engine {
         let mut reversal =
             branch.reversal(&undone, of.slots, schema, self.background().budget())?;
         let mut steps = std::mem::take(&mut reversal.steps);
-        if let Some(SentFilter { text, parameters }) = filter {
-            let filter = RowFilter {
-                expression: Expression::parse_stored(&text, Grammar::CURRENT)?,
-                parameters: parameters.into_iter().collect(),
-            };
-            let filter =
-                CompiledFilter::of_log(schema, &filter, self.options().clock.unix_micros())?;
+        let filter = filter.map(|sent| self.compile_sent(sent, schema)).transpose()?;
+        if let Some(filter) = &filter {
             let rows = Vec::from_iter(
                 steps.iter().flat_map(|step| [reversal.earlier(step), reversal.later(step)]),
             );
-            let passes = passing(Some(&filter), &rows)?;
+            let passes = passing(Some(filter), &rows)?;
             let mut passes = passes.chunks(2);
             steps.retain(|_| passes.next().is_some_and(|both| both.contains(&true)));
         }
@@ -291,6 +306,7 @@ impl Engine {
             removed: steps.len() as u64 - restored,
             skipped,
             positions: Vec::new(),
+            erased_micros: branch.erased_micros(&undone, filter.as_ref().and_then(|of| of.keys())),
         };
         reversal.steps = steps;
         self.branches().lend(
@@ -298,6 +314,14 @@ impl Engine {
             Lease { collection: declared.id, reversal: Some(Arc::new(reversal)), _holds },
         );
         Ok(Some(plan))
+    }
+
+    fn compile_sent(&self, sent: SentFilter, schema: &Schema) -> Result<CompiledFilter> {
+        let filter = RowFilter {
+            expression: Expression::parse_stored(&sent.text, Grammar::CURRENT)?,
+            parameters: sent.parameters.into_iter().collect(),
+        };
+        CompiledFilter::of_log(schema, &filter, self.options().clock.unix_micros())
     }
 
     pub(super) fn step_undo(
@@ -330,6 +354,7 @@ impl Engine {
                 removed: deleted.saturating_sub(skipped),
                 skipped,
                 positions,
+                erased_micros: None,
             }
         };
         handle.write(write, None, Box::new(move |outcome| done(outcome.map(counted))));

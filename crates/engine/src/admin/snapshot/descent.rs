@@ -5,7 +5,7 @@
 //! source's stamp. Earlier releases left out the second, and the stamp then stands for it.
 
 use super::SnapshotCollection;
-use crate::catalogue::{Names, Restored};
+use crate::catalogue::{Origins, Restored, State};
 use crate::reads::feed_cursor::FeedCursor;
 use std::collections::BTreeSet;
 use vicinal_types::CollectionId;
@@ -34,12 +34,13 @@ pub(crate) struct Kin {
 }
 
 impl Kin {
-    /// Only collections that exist tell from what they were restored.
-    pub(crate) fn new(cluster: [u8; 16], families: &[CollectionId], names: &Names) -> Self {
+    pub(crate) fn new(cluster: [u8; 16], families: &[CollectionId], state: &State) -> Self {
         let mut marks = BTreeSet::from_iter(families.iter().map(|of| family_mark(cluster, *of)));
-        let mut links = Vec::from_iter(names.all().filter_map(|live| {
-            let source = ancestor(live.entry.restored.as_ref()?)?;
-            Some([source, family_mark(cluster, live.entry.family(live.info.id))])
+        let mut links = Vec::from_iter(state.collections().filter_map(|(id, entry)| {
+            Some([ancestor(entry.restored.as_ref()?)?, family_mark(cluster, entry.family(id))])
+        }));
+        links.extend(state.erasures.origins.iter().filter_map(|origins| {
+            Some([ancestor_in(&origins.staged)?, family_mark(cluster, origins.family)])
         }));
         loop {
             let reached = links.extract_if(.., |link| link.iter().any(|end| marks.contains(end)));
@@ -75,6 +76,11 @@ impl SnapshotCollection {
         format!("{}{}", self.descent().marks[0], self.stamp())
     }
 
+    /// Links it with a family that gets some of its rows.
+    pub(super) fn origins_of(&self, family: CollectionId) -> Origins {
+        Origins { family, staged: "0".repeat(MARK_CHARS) + &self.descent().marks[0] }
+    }
+
     /// Stands for exactly this state. It leaves out the field that earlier releases do not read.
     pub(super) fn stamp(&self) -> String {
         let released = Self { ancestor: None, ..self.clone() };
@@ -84,7 +90,11 @@ impl SnapshotCollection {
 
 /// The mark that a restored collection shares with its source. A clone has its family instead.
 pub(super) fn ancestor(restored: &Restored) -> Option<String> {
-    restored.staged.get(MARK_CHARS..2 * MARK_CHARS).filter(|text| is_mark(text)).map(str::to_owned)
+    ancestor_in(&restored.staged)
+}
+
+fn ancestor_in(staged: &str) -> Option<String> {
+    staged.get(MARK_CHARS..2 * MARK_CHARS).filter(|text| is_mark(text)).map(str::to_owned)
 }
 
 fn family_mark(cluster: [u8; 16], family: CollectionId) -> String {

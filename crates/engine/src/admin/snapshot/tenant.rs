@@ -4,6 +4,7 @@ use super::restore::unusable;
 use super::{SnapshotCollection, StagedFile, file_name, pack_file_name};
 use crate::admin::batches::first_rows;
 use crate::admin::changes::MARKER_TIME;
+use crate::catalogue::ErasureCommand;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use bytes::Bytes;
@@ -118,6 +119,7 @@ impl TenantRestore {
         let (schema, background) = (&self.of.spec.schema, self.engine.background());
         while done < rows.len() {
             let target = self.target()?;
+            self.note_origins(&target)?;
             let sources =
                 rows[done..].iter().take(limits::FETCH_ROWS_MAX).map(|row| (&view.file.rows, *row));
             let fetcher = Fetcher::new(background.tiers(), Reach::Store, cancel.clone());
@@ -142,6 +144,15 @@ impl TenantRestore {
             done += batch.ids.len();
         }
         Ok(done as u64)
+    }
+
+    /// Lets an erasure in the snapshot's collection name the target, and the other way round.
+    fn note_origins(&self, target: &CollectionHandle) -> Result<()> {
+        let origins = self.of.origins_of(target.live()?.entry.family(target.id));
+        if self.engine.catalogue().read(|state| state.erasures.origins.contains(&origins)) {
+            return Ok(());
+        }
+        self.engine.note_erasure(ErasureCommand::Restored(origins)).map(drop)
     }
 
     /// The segment, and the tenant's rows in the order in which their values are stored.

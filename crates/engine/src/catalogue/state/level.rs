@@ -80,7 +80,8 @@ impl State {
         let splits = self.knows_splits().then_some(needs::SPLITS);
         let notes = self.has_notes_or_ids().then_some(needs::NOTES);
         let grants = self.access.has_history_grant().then_some(needs::HISTORY_GRANTS);
-        let others = [splits, access, grants, store, notes].into_iter().flatten();
+        let standby = self.roles.has_standby().then_some(super::STANDBY);
+        let others = [splits, access, grants, store, notes, standby].into_iter().flatten();
         declared.map(|declared| declared.max(rows)).chain(others).max()
     }
 }

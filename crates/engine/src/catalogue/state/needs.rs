@@ -100,6 +100,8 @@ impl CatalogueCommand {
             Self::OwnStore { previous: _, owner: _ } => STORE,
             Self::Notes(notes) => notes.along().map_or(FIRST, Self::need).max(NOTES),
             Self::ReserveIds { count: _ } => NOTES,
+            Self::Erasure(_) => super::ERASURES,
+            Self::Standby { database: _, step: _, micros: _ } => super::STANDBY,
             Self::Database(_) => DATABASES,
             Self::Rename(_) => RENAMING,
             Self::Cluster(command) => command.need(),

@@ -6,7 +6,7 @@
 //! Its own filter never sees a version that has ended. Otherwise the deletes that come would tell it
 //! which old values pass, and it could guess them letter by letter.
 
-use super::Changes;
+use super::{Changes, erased_since};
 use crate::handle::CollectionHandle;
 use crate::reads::Reading;
 use crate::reads::past::passing;
@@ -33,6 +33,10 @@ pub(super) struct Visibility {
     written: Option<CompiledFilter>,
     /// The rows that the reader may hold, so that it must hear of their end.
     held: Option<CompiledFilter>,
+    /// The row rule, which alone decides who hears of an erased row.
+    rule: Option<CompiledFilter>,
+    /// Whether that reads more than an id and a shard key.
+    rule_needs_values: bool,
     /// The tenants that the feed is narrowed to.
     keys: Option<Vec<TenantKey>>,
 }
@@ -83,7 +87,11 @@ impl Visibility {
                 compile(handle.ruled(&reading.live, None)?.as_ref())?
             }
         };
-        Ok(Self { versions: asked.versions, written, held, keys: reading.keys.clone() })
+        let rule = compile(handle.ruled(&reading.live, None)?.as_ref())?;
+        let key = spec.schema.shard_key().map(|column| column.id);
+        let rule_needs_values = rule.iter().flat_map(|rule| rule.reads()).any(|id| Some(id) != key);
+        let keys = reading.keys.clone();
+        Ok(Self { versions: asked.versions, written, held, rule, rule_needs_values, keys })
     }
 
     /// What the reader gets for each of some changes.
@@ -95,11 +103,21 @@ impl Visibility {
     ) -> Result<Vec<Option<Shown<'l>>>> {
         let mut earlier = Vec::with_capacity(changes.len());
         let mut later = Vec::with_capacity(changes.len());
+        let mut erased = Vec::with_capacity(changes.len());
         for change in changes {
-            let [before, after] = listing.rows(change);
-            earlier.push(before.filter(|row| self.is_of_tenants(*row)));
-            later.push(after.filter(|row| self.is_of_tenants(*row)));
+            let [was_erased, is_erased] = listing.erased(change);
+            // A change to an erased version is left out, since the end of that version follows.
+            let is_seen = |row: &Source<'_>| !is_erased && self.is_of_tenants(*row);
+            let [before, after] = listing.rows(change).map(|row| row.filter(is_seen));
+            if was_erased && before.is_some() && self.rule_needs_values {
+                let cause = "the row rule needs their values";
+                return Err(erased_since(listing.micros_at(change.index), cause));
+            }
+            earlier.push(before.filter(|_| !was_erased));
+            erased.push(before.filter(|_| was_erased));
+            later.push(after);
         }
+        let may_have_held = passing(self.rule.as_ref(), &erased)?;
         let mut ended = vec![None; changes.len()];
         if self.versions == FeedVersions::Live {
             for (at, is_live) in liveness.are_live(&later)?.into_iter().enumerate() {
@@ -111,7 +129,8 @@ impl Visibility {
         // The change that ends such a version comes to this reader, and settles the row.
         let is_settled_later = passing(self.held.as_ref(), &ended)?;
         let show = |at: usize| {
-            let deleted = earlier[at].filter(|_| was_held[at] && !is_settled_later[at]);
+            let is_due = (was_held[at] || may_have_held[at]) && !is_settled_later[at];
+            let deleted = earlier[at].or(erased[at]).filter(|_| is_due);
             let source = if is_written[at] { later[at] } else { deleted };
             source.map(|source| Shown { source, is_written: is_written[at] })
         };

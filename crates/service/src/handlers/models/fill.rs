@@ -44,6 +44,7 @@ impl Service {
         let cancel = self.local.cancel(call, request.timeout_ms);
         let name = Name { database: &request.database, name: &request.collection };
         let collection = self.router.find_written(call, &cancel, name).await?;
+        self.admit_change(call, &collection.database)?;
         let (column, embed) = column_to_fill(&collection.spec.schema, &request.column)?;
         let ColumnType::Vector(kind) = column.kind else { unreachable!("schemas check it") };
         let page = self.page(call, &collection, column, &request).await?;

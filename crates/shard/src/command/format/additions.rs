@@ -3,7 +3,7 @@
 use super::{ALIGNMENT, CommandError, HEADER_BYTES, PART_BYTES, PARTS, Part, SPLITS};
 use super::{cut_for, decode, encode, field};
 use bytes::{BufMut as _, Bytes, BytesMut};
-use std::num::NonZeroU32;
+use std::num::{NonZeroU32, NonZeroU64};
 use vicinal_types::Version;
 
 const VERSION_BYTES: usize = 12;
@@ -16,15 +16,37 @@ pub fn with_digest(command: Bytes, digest: Option<NonZeroU32>) -> Bytes {
     command.freeze()
 }
 
+/// Notes in a command that it gives its rows the state from before a log index.
+///
+/// # Panics
+/// If it has a digest too.
+pub fn with_undone(command: Bytes, first: Option<NonZeroU64>) -> Bytes {
+    let Some(first) = first else { return command };
+    assert!(digest_of(&command).is_none(), "no request makes the writes of an undo");
+    let mut command = BytesMut::from(command);
+    command.put_u64_le(first.get());
+    command.freeze()
+}
+
 /// The digest of a command's request, if it has one.
 pub(crate) fn digest_of(command: &[u8]) -> Option<NonZeroU32> {
+    NonZeroU32::new(u32::from_le_bytes(trailer(command)?.try_into().ok()?))
+}
+
+/// What [`with_undone`] has noted.
+pub(crate) fn undone_by(command: &[u8]) -> Option<NonZeroU64> {
+    NonZeroU64::new(u64::from_le_bytes(trailer(command)?.try_into().ok()?))
+}
+
+/// The bytes after the last part.
+fn trailer(command: &[u8]) -> Option<&[u8]> {
     let count = u32::from_le_bytes(field(command.get(..HEADER_BYTES)?, PARTS)) as usize;
     let table = command[HEADER_BYTES..].as_chunks::<PART_BYTES>().0.get(..count)?;
     let end = table.iter().try_fold(HEADER_BYTES + count * PART_BYTES, |at, entry| {
         let len = usize::try_from(u64::from_le_bytes(field(entry, 8..16))).ok()?;
         at.checked_next_multiple_of(ALIGNMENT)?.checked_add(len)
     })?;
-    NonZeroU32::new(u32::from_le_bytes(command.get(end..)?.try_into().ok()?))
+    command.get(end..)
 }
 
 /// The same command with more parts.

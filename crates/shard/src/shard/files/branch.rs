@@ -198,12 +198,12 @@ impl Branch {
 
     /// The earliest moment in reach.
     pub fn earliest_micros(&self) -> u64 {
-        self.past().earliest_micros
+        self.past().undo_earliest_micros()
     }
 
     /// Whether it can tell the rows at a log index.
     pub fn reaches(&self, index: u64) -> bool {
-        index >= self.past().horizon
+        index >= self.past().undo_horizon()
     }
 
     /// The log index at which a moment ends. None if it is out of reach.

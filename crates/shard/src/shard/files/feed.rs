@@ -83,7 +83,7 @@ impl Files {
     /// `Unavailable` at the end of a split, `Exhausted` without memory, and those of the files.
     pub fn changes(&self, mark: FeedMark, scope: ListingScope<'_>) -> Result<Option<Arc<Listing>>> {
         let (after, now) = (mark.last_whole(), self.base.clock.now());
-        let is_lost = || after < self.past_figures().horizon;
+        let is_lost = || after < self.past_figures().feed_horizon;
         if is_lost() {
             return Ok(None);
         }
@@ -93,6 +93,7 @@ impl Files {
             *used = now;
             return Ok(Some(Arc::clone(kept)));
         }
+        let _no_erasure = self.listing.read();
         let listing = self.minding_damage(self.list(after, scope));
         // A part of the past may have gone while it was read.
         if is_lost() {
@@ -166,6 +167,15 @@ impl Files {
             found.add_block(Block::File(Arc::new(file)));
             found.add_ended(block, &ended, scope.budget)?;
             found.add_made(block);
+        }
+        for erasure in &past.erasures {
+            if found.meets(0..=erasure.last) {
+                found.add_erased(
+                    erasure,
+                    self.erased_rows(erasure, scope.schema)?,
+                    scope.budget,
+                )?;
+            }
         }
         for of in &past.notes {
             // The first one that is read also has the time at the start.

@@ -3,8 +3,10 @@
 //! Everything written up to `applied` is in the files that it names; the log
 //! holds the rest. A file that it does not name is a leftover.
 
+mod erasures;
 mod past;
 
+pub(crate) use erasures::{ErasedUpTo, NamesPlace, PastErasure};
 pub(crate) use past::{Cause, NotesEntry, Past, PastSegment, latest_by};
 
 use super::id_range::IdRange;

@@ -3,6 +3,10 @@
 //! A flush or a merge names its part of the past in the manifest edit that it makes anyway. A file is
 //! removed only after a manifest has moved the horizon beyond it, unless the disk is full.
 
+mod erasure;
+
+pub use erasure::ShardErasure;
+
 use super::Files;
 use super::manifest::{Body, Cause, FileKind, NotesEntry, Past, PastSegment};
 use crate::shard::write::{WriteNote, read_notes, write_notes};
@@ -13,7 +17,7 @@ use vicinal_segment::{
     Dropped, Rows, SegmentFile, SegmentPart, Tombstone, Written, write_segment, write_tombstones,
 };
 use vicinal_storage::{Bug, SectionFile};
-use vicinal_types::{Error, ErrorKind, Result, Schema, SegmentId, TenantKey};
+use vicinal_types::{Error, ErrorKind, Result, Schema};
 
 /// The size and the reach of a shard's past.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -29,6 +33,12 @@ pub struct PastFigures {
     pub oldest_micros: Option<u64>,
     /// Whether it last lost a part for lack of room, or for damage.
     pub is_cut_short: bool,
+    /// The first log index that the feed reaches. An erasure does not move it.
+    #[serde(skip)]
+    pub feed_horizon: u64,
+    /// The same as a moment.
+    #[serde(skip)]
+    pub feed_earliest_micros: u64,
 }
 
 /// What a flush or a merge adds to the past. No manifest names it yet.
@@ -47,8 +57,10 @@ impl PastFigures {
         let past = body.past_or_new(now_micros);
         Self {
             bytes: past.bytes(),
-            horizon: past.horizon,
-            earliest_micros: past.earliest_micros,
+            horizon: past.undo_horizon(),
+            earliest_micros: past.undo_earliest_micros(),
+            feed_horizon: past.horizon,
+            feed_earliest_micros: past.earliest_micros,
             oldest_micros: past.notes.iter().map(|of| of.flushed_micros).min(),
             is_cut_short: past.is_cut_short,
         }
@@ -87,7 +99,8 @@ impl Files {
         let mut listed = Vec::new();
         add(&mut listed, &self.base.state.read().notes);
         let entries = self.manifest(|body| body.past.as_ref().map(|past| past.notes.clone()));
-        for of in entries.iter().flatten().rev() {
+        let horizon = self.past_figures().horizon;
+        for of in entries.iter().flatten().rev().filter(|of| of.last > horizon) {
             let has_some = times.map_or(of.has_listed, |all| {
                 all.range(of.earliest_micros..=of.latest_micros).count() > 0
             });
@@ -156,28 +169,6 @@ impl Files {
     pub(crate) fn lose_past(&self, name: &str) -> Result<()> {
         tracing::warn!(group = %self.base.group, "the past is cut short, since {name} is damaged");
         self.edit_past(|past, now| past.lose(|known| known == name, now))
-    }
-
-    /// Forgets the writes up to an index and all past segments, or only those with rows of a tenant.
-    pub(crate) fn erase_past(&self, index: u64, key: Option<&TenantKey>) -> Result<()> {
-        let _sealing = self.lock_sealing();
-        let schema = &self.base.declared().schema;
-        let may_have_rows = |of: &&PastSegment| {
-            let pack = of.pack.as_ref().map(|pack| pack.name.as_str());
-            let open = || self.open_rows(of.file, SegmentId(0), schema, pack);
-            key.is_none_or(|key| !open().is_ok_and(|file| file.run_of(key.into()).is_empty()))
-        };
-        let past = self.manifest(|body| body.past.clone()).unwrap_or_default();
-        let ends = past.segments.iter().filter(may_have_rows).map(|of| of.last);
-        // The horizon stops at the last write, so a feed that has seen it goes on.
-        let writes = past.notes.iter().filter(|of| key.is_none() && of.first <= index);
-        let last = ends.chain(writes.map(|of| of.last)).max().unwrap_or(0);
-        self.edit_past(|past, now| past.forget_up_to(last, Cause::Due, now))?;
-        // This makes the removals durable, and pushes out the manifests that have ranges of erased ids.
-        let applied = self.commit(|body| body.applied())?;
-        // A crash may have come between the last flush and its purge.
-        self.report_durable(applied);
-        Ok(())
     }
 
     fn edit_past(&self, edit: impl FnOnce(&mut Past, u64)) -> Result<()> {
@@ -263,6 +254,7 @@ impl Files {
             previous_micros: self.manifest(|body| body.written_micros),
             flushed_micros: self.base.clock.unix_micros(),
             has_listed: notes.iter().any(WriteNote::is_listed),
+            has_undos: notes.iter().any(|note| note.undone.is_some()),
             bytes: size_of_val(notes) as u64,
         };
         self.add_past(addition, Ended { last: entry.last, bytes: entry.bytes }, |addition| {

@@ -53,7 +53,7 @@ impl Write {
             }
             Self::Fence(_) | Self::Layout(_) | Self::Split(_) => return None,
         };
-        Some(WriteNote { index, micros, ended: 0, kind, has_filter })
+        Some(WriteNote { index, micros, ended: 0, kind, has_filter, undone: None })
     }
 
     /// The filters that decide which rows it changes.
@@ -128,7 +128,7 @@ impl Shard {
                 let positions = vec![(self.group, command.index)];
                 Some(Ok(WriteOutcome { is_outdated: true, positions, ..WriteOutcome::default() }))
             } else {
-                let command_of = (position, (&envelope, format::digest_of(&command.data)), write);
+                let command_of = (position, (&envelope, &command.data[..]), write);
                 self.apply_one(&mut state, command_of, &settings, &mut lacking).transpose()
             };
             let Some(outcome) = applied else { break };
@@ -227,11 +227,12 @@ impl Shard {
     fn apply_one(
         &self,
         state: &mut State,
-        (position, (envelope, digest), write): (LogPosition, (&Envelope, Digest), Write),
+        (position, (envelope, data), write): (LogPosition, (&Envelope, &[u8]), Write),
         settings: &Settings,
         lacking: &mut Lacking,
     ) -> Result<Option<WriteOutcome>, (ErrorKind, String)> {
         let (schema, index) = (&*settings.schema, position.index);
+        let digest: Digest = format::digest_of(data);
         let repeated = envelope.request.and_then(|request| state.requests.get(request, index));
         if let Some((first, mut outcome)) = repeated {
             state.requests.check_digest(envelope.request, digest)?;
@@ -273,7 +274,11 @@ impl Shard {
             Write::Layout(text) => self.apply_layout(state, position, &text)?,
         };
         let ended = u32::try_from(outcome.replaced + outcome.deleted).unwrap_or(u32::MAX);
-        state.notes.extend(note.map(|note| WriteNote { ended, ..note }));
+        state.notes.extend(note.map(|of| WriteNote {
+            ended,
+            undone: format::undone_by(data),
+            ..of
+        }));
         if let Some(request) = envelope.request {
             state.requests.forget(state.durable);
             state.requests.insert(index, (request, digest), &outcome);

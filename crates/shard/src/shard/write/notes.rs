@@ -3,6 +3,7 @@
 pub(crate) mod format;
 
 use serde::{Deserialize, Serialize};
+use std::num::NonZeroU64;
 
 /// A write by ids is listed if it has ended so many rows. Fewer are everyday work.
 const ENDED_MIN: u32 = 100;
@@ -20,6 +21,9 @@ pub struct WriteNote {
     pub kind: WriteKind,
     /// Whether a filter chose rows.
     pub has_filter: bool,
+    /// If an undo has made it: its rows have the state from before this log index.
+    #[serde(skip)]
+    pub undone: Option<NonZeroU64>,
 }
 
 /// The kind of a write. Files store the numbers.

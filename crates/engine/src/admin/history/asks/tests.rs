@@ -1,6 +1,6 @@
 //! The JSON of asks and of their answers, as released nodes send it.
 //!
-//! The answer to `Seal` is a bare number. Those to `Keep`, `Renew`, `Release`, `Expired` and the three steps
+//! The answer to `Seal` is a bare number. Those to `Keep`, `Renew`, `Release`, `Expired`, `Settle` and the three steps
 //! that erase are a bare boolean. That to `Snapshotting` is a list of numbers.
 
 use super::{Ask, Original, Writes};
@@ -40,6 +40,9 @@ const ASKS: &[&str] = &[
     r#""erase_caches""#,
     r#"{"expired":{"group":7,"by":{"micros":1000,"key":"acme"}}}"#,
     r#""snapshotting""#,
+    r#"{"erase_past":{"collections":[3],"live":3,"shards":[],"key":null,
+        "only":{"tenants":[8],"rows":[9]},"stores_names":true}}"#,
+    r#"{"settle":{"generation":4}}"#,
 ];
 
 /// Golden directories have the other fields of a declaration.

@@ -1,11 +1,16 @@
 //! Finds the rows that some writes have changed, as they were before and as they are now.
 
 use super::{Branch, NEVER};
-use std::collections::BTreeSet;
-use std::ops::Range;
+use crate::shard::files::manifest::{ErasedUpTo, FileKind};
+use crate::shard::write::read_notes;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 use vicinal_segment::{MemoryBudget, SegmentFile, Sought, Source};
-use vicinal_types::{Result, Schema, SlotRange};
+use vicinal_types::{Result, Schema, SlotRange, TenantKey};
+
+/// The log index of each write of an earlier undo, and the first index that it has taken back.
+type Undos = BTreeMap<u64, u64>;
 
 /// The writes to take back.
 #[derive(Clone, Debug)]
@@ -28,8 +33,10 @@ pub struct Reversal {
 pub struct Step {
     earlier: Option<Place>,
     later: Option<Place>,
-    /// Whether another write has changed it since the first of them.
+    /// Whether another write has changed it since the first of them, or its earlier row may be erased.
     pub is_overtaken: bool,
+    /// The earlier row is the state from before this log index.
+    pub undone: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -60,15 +67,49 @@ impl Undone {
         }
     }
 
-    /// The step for the rows of one name, oldest first.
-    fn step(&self, lives: &[Life]) -> Option<Step> {
-        let changes = || lives.iter().flat_map(|of| [of.indexes.start, of.indexes.end]);
-        let (first, last) =
-            (changes().find(|at| self.has(*at))?, changes().rfind(|at| self.has(*at))?);
-        let earlier = lives.iter().find(|of| of.indexes.end == first).map(|of| of.place);
+    /// Whether one of them lies in a range.
+    fn meets(&self, indexes: RangeInclusive<u64>) -> bool {
+        match self {
+            Self::At(all) => all.range(indexes).next().is_some(),
+            Self::Behind(start) => start < indexes.end(),
+        }
+    }
+
+    /// The step for the rows of one name, oldest first. Its rows up to `erased` may be missing.
+    fn step(&self, lives: &[Life], undos: &Undos, erased: u64) -> Option<Step> {
+        let all = lives.iter().flat_map(|of| [of.indexes.start, of.indexes.end]);
+        let mut changes = Vec::from_iter(all.filter(|at| *at > self.start() && *at != NEVER));
+        changes.dedup();
+        let first = changes.iter().position(|at| self.has(*at))?;
+        let is_overtaken = changes[first] <= erased || !self.are_last(&changes, first, undos);
+        let last = *changes.iter().rfind(|at| !is_overtaken || self.has(**at))?;
+        let earlier = lives.iter().find(|of| of.indexes.end == changes[first]).map(|of| of.place);
         let later = lives.iter().find(|of| of.indexes.start == last).map(|of| of.place);
-        let is_overtaken = changes().any(|at| at > first && at != NEVER && !self.has(at));
-        earlier.or(later).map(|_| Step { earlier, later, is_overtaken })
+        let undone = match self {
+            Self::At(_) => changes[first],
+            Self::Behind(start) => start + 1,
+        };
+        earlier.or(later).map(|_| Step { earlier, later, is_overtaken, undone })
+    }
+
+    /// Whether a name's state is that from before `changes[first]`, with only some of these writes on top.
+    /// Another write and its undo cancel out.
+    fn are_last(&self, changes: &[u64], first: usize, undos: &Undos) -> bool {
+        // After n changes, the name has the state that it first had after `states[n]` of them.
+        let mut states = vec![0];
+        for (count, index) in changes.iter().enumerate() {
+            let undone = undos.get(index).filter(|from| **from > self.start() && !self.has(*index));
+            let earlier = undone.map(|from| changes[..count].partition_point(|at| at < from));
+            states.push(earlier.map_or(count + 1, |earlier| states[earlier]));
+        }
+        let mut state = states[changes.len()];
+        while state > 0 && self.has(changes[state - 1]) {
+            state = states[state - 1];
+            if state == states[first] {
+                return true;
+            }
+        }
+        false
     }
 }
 
@@ -103,18 +144,36 @@ impl Branch {
         let name = |of: &Life| reversal.source(of.place).0.name(of.place.row);
         let order = |a: &Life, b: &Life| a.hash.cmp(&b.hash).then_with(|| name(a).cmp(&name(b)));
         lives.sort_unstable_by(|a, b| order(a, b).then(a.indexes.start.cmp(&b.indexes.start)));
-        let mut steps = Vec::from_iter(
-            lives.chunk_by(|a, b| order(a, b).is_eq()).filter_map(|of| undone.step(of)),
-        );
+        let undos = self.undos_after(start)?;
+        let erased = ErasedUpTo::of(&self.past().erasures);
+        let step = |own: &[Life]| undone.step(own, &undos, erased.index_of(name(&own[0])));
+        let mut steps = Vec::from_iter(lives.chunk_by(|a, b| order(a, b).is_eq()).filter_map(step));
         // Deletes come first, since they make room. Values are read in the order in which they are stored.
         let stored = |of: Place| {
             reversal.source(of).0.far.as_ref().map_or(of.row, |far| far.position_of(of.row))
         };
         steps.sort_unstable_by_key(|step| match step.earlier {
-            Some(earlier) => (true, Some((earlier.file, stored(earlier)))),
-            None => (false, step.later.map(|of| (of.file, of.row))),
+            Some(earlier) => (true, step.undone, Some((earlier.file, stored(earlier)))),
+            None => (false, step.undone, step.later.map(|of| (of.file, of.row))),
         });
         Ok(Reversal { steps, ..reversal })
+    }
+
+    /// The time of the last erasure that may have taken rows which these writes have ended. With `keys`,
+    /// only the rows of these tenants count.
+    pub fn erased_micros(&self, undone: &Undone, keys: Option<&[TenantKey]>) -> Option<u64> {
+        let mut erasures = self.past().erasures.iter();
+        let last = erasures.rfind(|of| undone.meets(of.first..=of.last) && of.scope.meets(keys));
+        last.map(|erasure| erasure.micros)
+    }
+
+    fn undos_after(&self, start: u64) -> Result<Undos> {
+        let mut undos = Undos::new();
+        for of in self.past().notes.iter().filter(|of| of.has_undos && of.last > start) {
+            let notes = read_notes(&*self.disk, &self.path(FileKind::Notes, of.file), of.file)?;
+            undos.extend(notes.iter().filter_map(|note| Some((note.index, note.undone?.get()))));
+        }
+        Ok(undos)
     }
 }
 

@@ -3,11 +3,13 @@
 //! Within a write they go by the version of the row that is written or deleted. The ordinals of a delete
 //! by filter would not do, since they follow the segments that a replica had at the time.
 
+use crate::erased::ErasedRows;
+use crate::shard::files::manifest::PastErasure;
 use crate::shard::write::WriteNote;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 use vicinal_segment::{MemoryBudget, MemoryView, Rows, SegmentFile, Source, Tombstone};
-use vicinal_types::{Result, SlotRange, Version};
+use vicinal_types::{Result, SlotRange, TenantKey, Version};
 
 /// A place in the changes of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +31,8 @@ pub struct Listing {
     changes: Vec<ListedChange>,
     /// The time at its start, and the index and time of each write.
     times: (u64, Vec<(u64, u64)>),
+    /// The erasures whose changes it lacks, since this node no longer has the names of their rows.
+    gaps: Vec<PastErasure>,
 }
 
 /// What a write did to one name. It has at least one of the rows.
@@ -44,6 +48,7 @@ pub struct ListedChange {
 pub(super) enum Block {
     File(Arc<SegmentFile>),
     Memory(MemoryView),
+    Erased(Arc<ErasedRows>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,6 +75,7 @@ pub(super) struct Gathering {
     /// The first write behind the start, and the time of the one before it.
     first: (u64, u64),
     times: Vec<(u64, u64)>,
+    gaps: Vec<PastErasure>,
 }
 
 impl FeedMark {
@@ -117,6 +123,20 @@ impl Listing {
         [change.earlier.map(source), change.later.map(source)]
     }
 
+    /// Which of these two rows are erased, and have only their names.
+    pub fn erased(&self, change: &ListedChange) -> [bool; 2] {
+        let is_erased =
+            |of: Place| matches!(self.blocks[of.block as usize], Some(Block::Erased(_)));
+        [change.earlier.is_some_and(is_erased), change.later.is_some_and(is_erased)]
+    }
+
+    /// The time of an erasure, if it lacks deletes that a reader of these tenants needs after a mark.
+    pub fn gap_micros(&self, mark: FeedMark, keys: Option<&[TenantKey]>) -> Option<u64> {
+        let gap =
+            self.gaps.iter().rfind(|gap| gap.last > mark.last_whole() && gap.scope.meets(keys));
+        gap.map(|gap| gap.micros)
+    }
+
     pub(super) fn serves(&self, after: u64, slots: SlotRange) -> bool {
         self.slots == slots && self.indexes.contains(&after)
     }
@@ -126,6 +146,7 @@ impl Block {
     fn source(&self, row: u32) -> Source<'_> {
         match self {
             Self::File(file) => (&file.rows, row),
+            Self::Erased(erased) => (&erased.names, row),
             Self::Memory(memory) => {
                 let (chunk, row) = memory.locate(row);
                 (&chunk.rows, row)
@@ -137,6 +158,7 @@ impl Block {
     fn parts(&self, after: u64) -> Vec<(u32, &Rows)> {
         match self {
             Self::File(file) => vec![(0, &file.rows)],
+            Self::Erased(erased) => vec![(0, &erased.names)],
             Self::Memory(memory) => {
                 let all = memory.chunks.iter().map(|of| (of.first_row, &of.chunk.rows));
                 all.filter(|(_, rows)| {
@@ -165,6 +187,7 @@ impl Gathering {
             events,
             first: (u64::MAX, 0),
             times,
+            gaps: Vec::new(),
         }
     }
 
@@ -226,6 +249,23 @@ impl Gathering {
         Ok(())
     }
 
+    /// Adds the rows of an erasure, or notes that they are missing.
+    pub(super) fn add_erased(
+        &mut self,
+        erasure: &PastErasure,
+        blocks: Option<Vec<Arc<ErasedRows>>>,
+        budget: &MemoryBudget,
+    ) -> Result<()> {
+        self.gaps.extend(blocks.is_none().then(|| erasure.clone()));
+        for rows in blocks.into_iter().flatten() {
+            let block = self.block_count();
+            self.add_block(Block::Erased(Arc::clone(&rows)));
+            self.add_ended(block, &rows.ended, budget)?;
+            self.add_made(block);
+        }
+        Ok(())
+    }
+
     /// Adds consecutive writes, with the time of the one before them.
     pub(super) fn add_notes(&mut self, previous_micros: u64, notes: &[WriteNote]) {
         let (before, notes) =
@@ -255,7 +295,7 @@ impl Gathering {
 
     /// Up to its last split a shard also had other slots. The tombstones of a split are all in those.
     pub(super) fn finish(self, slots: SlotRange, last_split: u64) -> Listing {
-        let Self { indexes, blocks, mut events, first, mut times, .. } = self;
+        let Self { indexes, blocks, mut events, first, mut times, gaps, .. } = self;
         let source = |of: Place| blocks[of.block as usize].source(of.row);
         let is_own = |(rows, row): Source<'_>| slots.contains(rows.name(row).slot());
         events.retain(|of| {
@@ -294,6 +334,6 @@ impl Gathering {
         events.iter().for_each(|of| is_used[of.place.block as usize] = true);
         let blocks =
             blocks.into_iter().zip(is_used).map(|(block, is_used)| is_used.then_some(block));
-        Listing { indexes, slots, blocks: blocks.collect(), changes, times: (first.1, times) }
+        Listing { indexes, slots, blocks: blocks.collect(), changes, times: (first.1, times), gaps }
     }
 }

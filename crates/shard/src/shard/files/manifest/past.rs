@@ -2,16 +2,21 @@
 //!
 //! # Invariants
 //! * Every row that was ended behind the horizon has its tombstone in a segment or in the past. Moved runs
-//!   apart, it is there once.
+//!   apart, it is there once. Otherwise an erasure stands for it.
 //! * Every write behind the horizon, up to the manifest's position, has its note.
 
+use super::erasures::PastErasure;
 use super::{Body, FileKind, file_name};
+use crate::document::is_zero;
 use serde::{Deserialize, Serialize};
 use vicinal_tier::StoredPack;
 use vicinal_types::limits::CLOCK_AHEAD_MAX;
 
 /// The most past segments of a shard, and the most files of notes. Each commit writes their list.
 const ENTRIES_MAX: usize = 1_024;
+
+/// The same for erasures, with the tenants, rows and files that they name.
+const ERASED_MAX: usize = 8_192;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Past {
@@ -26,6 +31,14 @@ pub(crate) struct Past {
     pub(crate) segments: Vec<PastSegment>,
     /// One for each flush, oldest first.
     pub(crate) notes: Vec<NotesEntry>,
+    /// Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) erasures: Vec<PastErasure>,
+    /// After an erasure of all rows, only the feed reaches back beyond this index and this time.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    erased_index: u64,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    erased_micros: u64,
 }
 
 /// A row file of which only the rows with a tombstone count. Another entry may name the same file.
@@ -61,6 +74,8 @@ pub(crate) struct NotesEntry {
     /// When they were flushed. Their age counts from here.
     pub(crate) flushed_micros: u64,
     pub(crate) has_listed: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_undos: bool,
     pub(crate) bytes: u64,
 }
 
@@ -84,7 +99,29 @@ impl Past {
     }
 
     pub(crate) fn bytes(&self) -> u64 {
-        self.segments.iter().map(|of| of.bytes).chain(self.notes.iter().map(|of| of.bytes)).sum()
+        let names = self.erasures.iter().flat_map(|erasure| &erasure.stored).map(|of| of.bytes);
+        let notes = self.notes.iter().map(|of| of.bytes);
+        self.segments.iter().map(|of| of.bytes).chain(notes).chain(names).sum()
+    }
+
+    /// The first log index that an undo or a clone can go back to.
+    pub(crate) fn undo_horizon(&self) -> u64 {
+        self.horizon.max(self.erased_index)
+    }
+
+    /// The same as a moment.
+    pub(crate) fn undo_earliest_micros(&self) -> u64 {
+        self.earliest_micros.max(self.erased_micros)
+    }
+
+    /// Moves these two to the last write of the flush that has an index.
+    pub(crate) fn end_undo(&mut self, index: u64, now_micros: u64) {
+        for flush in self.notes.iter().filter(|of| of.first <= index) {
+            self.erased_index = self.erased_index.max(flush.last);
+            self.erased_micros =
+                self.erased_micros.max(flush.latest_micros).min(latest_by(now_micros));
+            self.is_cut_short = false;
+        }
     }
 
     /// Its files, each with its number and with the horizon that no longer needs it.
@@ -93,7 +130,12 @@ impl Past {
             [(FileKind::Rows, of.file, of.last), (FileKind::Tombstones, of.tombstones, of.last)]
         });
         let notes = self.notes.iter().map(|of| (FileKind::Notes, of.file, of.last));
-        rows.chain(notes).map(|(kind, file, last)| (file_name(kind, file), file, last))
+        let names = self.erasures.iter().flat_map(|PastErasure { stored, last, .. }| {
+            stored.iter().flat_map(|of| {
+                [(FileKind::Rows, of.file, *last), (FileKind::Tombstones, of.tombstones, *last)]
+            })
+        });
+        rows.chain(notes).chain(names).map(|(kind, file, last)| (file_name(kind, file), file, last))
     }
 
     /// Moves the horizon to an index, and on to the end of its flush.
@@ -107,14 +149,19 @@ impl Past {
                 self.earliest_micros.max(gone.latest_micros).min(latest_by(now_micros));
         }
         self.segments.retain(|of| of.last > self.horizon);
+        self.erasures.retain(|of| of.last > self.horizon);
     }
 
     /// Forgets the oldest flushes for as long as it is too large.
     pub(crate) fn shrink(&mut self, bytes_max: u64, now_micros: u64) {
         self.segments.retain(|of| of.last > self.horizon);
-        while self.bytes() > bytes_max || self.segments.len().max(self.notes.len()) > ENTRIES_MAX {
+        while self.bytes() > bytes_max
+            || self.segments.len().max(self.notes.len()) > ENTRIES_MAX
+            || self.erasures.iter().map(PastErasure::weight).sum::<usize>() > ERASED_MAX
+        {
             let ends =
                 self.segments.iter().map(|of| of.last).chain(self.notes.first().map(|of| of.last));
+            let ends = ends.chain(self.erasures.iter().map(|of| of.last));
             self.forget_up_to(ends.min().expect("it has files"), Cause::Forced, now_micros);
         }
     }
@@ -163,9 +210,12 @@ impl Body {
         self
     }
 
-    /// A hash that every flush and every merge changes.
+    /// A hash that every flush and every merge changes. So does an erasure: a release that knows none
+    /// would take what is left for a whole past.
     fn stamp(&self) -> u64 {
         let numbers = self.segments.iter().map(|of| of.id.0).chain([self.applied_index]);
+        let erasures = self.past.iter().flat_map(|past| &past.erasures);
+        let numbers = numbers.chain(erasures.map(|erasure| erasure.id));
         xxhash_rust::xxh3::xxh3_64(&Vec::from_iter(numbers.flat_map(u64::to_le_bytes)))
     }
 }

@@ -1,9 +1,35 @@
-//! The caller's trace.
+//! The headers that a handle adds to its calls.
 
 use super::Client;
 use crate::error::{Error, Result};
+use tonic::metadata::{AsciiMetadataValue, MetadataMap};
+
+#[derive(Clone, Default)]
+pub(super) struct Headers {
+    traceparent: Option<AsciiMetadataValue>,
+    sync_token: Option<u64>,
+}
+
+impl Headers {
+    pub(super) fn add_to(&self, metadata: &mut MetadataMap) {
+        if let Some(traceparent) = &self.traceparent {
+            metadata.insert("traceparent", traceparent.clone());
+        }
+        if let Some(token) = self.sync_token {
+            metadata.insert("vicinal-sync", token.into());
+        }
+    }
+}
 
 impl Client {
+    /// Marks the calls of this handle as those of a sync: with the token of its [`follow`](Self::follow),
+    /// or with 0 if the server has no role. No model then embeds its rows.
+    #[must_use]
+    pub fn with_sync_token(mut self, token: u64) -> Self {
+        self.headers.sync_token = Some(token);
+        self
+    }
+
     /// Makes the calls of this handle part of a trace, on the same connection. The text is a W3C
     /// `traceparent` header. Every attempt sends it, and so do the collections and writers that
     /// are made from this handle. For a single call, use it on a clone.
@@ -17,7 +43,7 @@ impl Client {
                 "{traceparent:?} is no traceparent; one looks like 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
             ))
         })?;
-        self.traceparent = Some(header);
+        self.headers.traceparent = Some(header);
         Ok(self)
     }
 }

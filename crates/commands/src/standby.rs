@@ -1,0 +1,223 @@
+//! `vicinal standby`.
+
+mod shown;
+
+pub(crate) use shown::{role_json, summary};
+
+use crate::confirmation::confirmed;
+use crate::sync::{SwitchArgs, Switched, switch_over};
+use serde_json::json;
+use std::io::IsTerminal as _;
+use vicinal_client::Client;
+use vicinal_client::proto::{DemoteRequest, PromoteRequest, StandbyRole};
+use vicinal_terminal::connection::{Connection, block_on};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+
+/// With a lag below this, the primary is probably alive.
+const FRESH_US: u64 = 5_000_000;
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal standby status -A standby:7878
+  vicinal standby promote -A standby:7878          the primary is lost
+  vicinal standby demote -A primary:7878           it is back, and is to follow
+  vicinal standby switch-over -A standby:7878 --from vicinal://primary:7878
+
+`vicinal sync --standby` makes a server a standby.";
+
+/// The commands of `vicinal standby`.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Show whether a server is a standby, of whom, and how far it is.
+    #[command(after_help = EXAMPLES)]
+    Status(Flags),
+
+    /// Let a standby take writes, since its primary is lost. No sync can write it afterwards.
+    #[command(after_help = EXAMPLES)]
+    Promote {
+        /// Also if some copies are not whole.
+        #[arg(long)]
+        force: bool,
+        /// Do not ask for confirmation.
+        #[arg(long, short = 'y')]
+        yes: bool,
+        /// The server and the form of the output.
+        #[command(flatten)]
+        flags: Flags,
+    },
+
+    /// Make a server refuse writes, and let a sync replace its rows. A clone keeps those that only it has.
+    #[command(after_help = EXAMPLES)]
+    Demote {
+        /// Do not ask for confirmation.
+        #[arg(long, short = 'y')]
+        yes: bool,
+        /// The server and the form of the output.
+        #[command(flatten)]
+        flags: Flags,
+    },
+
+    /// Demote the primary, copy its last writes, and promote the standby at --address. No write is lost.
+    #[command(after_help = EXAMPLES)]
+    SwitchOver {
+        /// The standby and the form of the output.
+        #[command(flatten)]
+        flags: Flags,
+        /// The primary.
+        #[command(flatten)]
+        switch: SwitchArgs,
+    },
+}
+
+/// The flags that all commands of `vicinal standby` share.
+#[derive(Debug, clap::Args)]
+#[command(mut_arg("database", |of| of.help("The role of only this database [default: that of all]").env(None)))]
+pub struct Flags {
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+
+    #[command(flatten)]
+    connection: Connection,
+}
+
+/// Runs the command.
+pub fn run(command: &Command) -> Result<(), Failure> {
+    block_on(async {
+        match command {
+            Command::Status(flags) => status(flags).await,
+            Command::Promote { force, yes, flags } => {
+                let mut asked = PromoteRequest::default();
+                asked.force = *force;
+                promote(asked, flags, !yes && is_attended()).await
+            }
+            Command::Demote { yes, flags } => demote(flags, !yes && is_attended()).await,
+            Command::SwitchOver { flags, switch } => {
+                print_switched(&switch_over(switch, &flags.connection).await?, flags)
+            }
+        }
+    })
+}
+
+/// The role that counts for a database, or with the empty name that of all.
+pub(crate) async fn role_of(
+    client: &Client,
+    database: &str,
+) -> Result<Option<StandbyRole>, Failure> {
+    let roles = client.standby().await?.roles.into_iter();
+    let covering = roles.filter(|role| role.database.is_empty() || role.database == database);
+    Ok(covering.max_by_key(|role| role.database.len()))
+}
+
+fn is_attended() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+async fn status(flags: &Flags) -> Result<(), Failure> {
+    let client = flags.connection.connect().await?;
+    let roles = match &flags.connection.database {
+        Some(database) => Vec::from_iter(role_of(&client, database).await?),
+        None => client.standby().await?.roles,
+    };
+    if flags.json {
+        return output::json(&json!({ "roles": Vec::from_iter(roles.iter().map(role_json)) }));
+    }
+    if roles.is_empty() {
+        return output::line("This server is no standby, and takes writes.");
+    }
+    roles.iter().try_for_each(shown::print)
+}
+
+async fn promote(mut asked: PromoteRequest, flags: &Flags, asks: bool) -> Result<(), Failure> {
+    let client = flags.connection.connect().await?;
+    asked.database = flags.connection.database.clone().unwrap_or_default();
+    let before = role_of(&client, &asked.database).await?.filter(|role| role.promoted_us == 0);
+    if let Some(role) =
+        before.as_ref().filter(|role| asks && (asked.force || role.partial.is_empty()))
+    {
+        shown::losses(role).into_iter().for_each(output::note);
+        if role.is_whole && role.lag_us < FRESH_US {
+            output::note(
+                "the primary has just answered; `vicinal standby switch-over` would lose nothing",
+            );
+        }
+        if !confirmed(&format!("promote {}", client.address()), "promote")? {
+            return Err(Failure::new("nothing was promoted"));
+        }
+    }
+    let answer = client.promote(asked).await?;
+    let role = answer.role.unwrap_or_default();
+    let mut warnings = shown::losses(&role);
+    warnings.extend(
+        answer
+            .warnings
+            .iter()
+            .map(|doubt| format!("a last write of the sync may still arrive: {doubt}")),
+    );
+    if flags.json {
+        return output::json(&json!({ "role": role_json(&role), "warnings": warnings }));
+    }
+    let already = if before.is_none() { "already " } else { "" };
+    output::line(format_args!(
+        "{already}promoted at {}: this server takes writes, and none of a sync",
+        shown::time(role.promoted_us)
+    ))?;
+    warnings.into_iter().for_each(output::note);
+    output::note("keep clients from the other site, and demote it as soon as it answers");
+    Ok(())
+}
+
+async fn demote(flags: &Flags, asks: bool) -> Result<(), Failure> {
+    let client = flags.connection.connect().await?;
+    if asks && !confirmed(&format!("make {} refuse all writes", client.address()), "demote")? {
+        return Err(Failure::new("nothing was demoted"));
+    }
+    let mut asked = DemoteRequest::default();
+    asked.database = flags.connection.database.clone().unwrap_or_default();
+    let answer = client.demote(asked).await?;
+    let role = answer.role.unwrap_or_default();
+    let warnings =
+        answer.warnings.iter().map(|doubt| format!("a last write may still arrive: {doubt}"));
+    if flags.json {
+        return output::json(
+            &json!({ "role": role_json(&role), "warnings": Vec::from_iter(warnings) }),
+        );
+    }
+    if role.source_id.is_empty() {
+        output::line("demoted: this server refuses writes")?;
+        output::note(
+            "start `vicinal sync --standby` towards it; until then, a promotion takes this back",
+        );
+    } else {
+        output::line(format_args!("it already is a standby of {}", role.source))?;
+    }
+    warnings.for_each(output::note);
+    Ok(())
+}
+
+fn print_switched(switched: &Switched, flags: &Flags) -> Result<(), Failure> {
+    let Switched { role, paused } = switched;
+    let paused_s = paused.map(|time| time.as_secs_f64());
+    // An earlier promotion may have been one without a switch-over.
+    let warnings = if paused.is_some() { shown::differences(role) } else { shown::losses(role) };
+    if flags.json {
+        return output::json(
+            &json!({ "role": role_json(role), "paused_s": paused_s, "warnings": warnings }),
+        );
+    }
+    let address = &flags.connection.address;
+    output::line(match paused_s {
+        Some(seconds) => format!(
+            "switched in {seconds:.1} s: {address} has every acknowledged write, and takes new ones"
+        ),
+        None => format!("{address} was already promoted at {}", shown::time(role.promoted_us)),
+    })?;
+    warnings.into_iter().for_each(output::note);
+    output::note(format_args!(
+        "{} refuses writes; point the clients at {address}, and run `vicinal sync --standby` the other way round",
+        role.source
+    ));
+    Ok(())
+}
