@@ -253,3 +253,26 @@ def test_lists_of_vectors_are_not_seen(client: MilvusClient, server: Server) -> 
     [[hit]] = client.search("late", [[1.9, 1.0]], limit=1, output_fields=["*"])
     assert hit["id"] == 2 and "tokens" not in hit["entity"]
     assert client.get("late", [1])[0] == {"id": 1, "vector": [1.0, 1.0]}
+
+
+@pytest.mark.parametrize("is_taken", [False, True])
+def test_an_undo_brings_a_dropped_partition_back(
+    server: Server, client: MilvusClient, is_taken: bool
+) -> None:
+    client.create_collection("parts", dimension=2, consistency_level="Strong")
+    for name, some in [("gone", rows(5)[:2]), ("slip", rows(5)[2:])]:
+        client.create_partition("parts", name)
+        client.insert("parts", some, partition_name=name)
+        client.release_partitions("parts", [name])
+        client.drop_partition("parts", name)
+    if is_taken:
+        client.create_partition("parts", "slip")
+    before = client.list_partitions("parts")
+    [past] = server.call("History/DescribeHistory", {"collection": "parts"})["collections"]
+    [write] = [write for write in past["writes"] if int(write.get("ended", 0)) == 3]
+    name = "slip_restored_1" if is_taken else "slip"
+    for _ in range(2):
+        server.call("History/Undo", {"collection": "parts", "positions": write["positions"]})
+        assert client.list_partitions("parts") == [*before, name]
+    client.load_partitions("parts", [name])
+    assert count(client, "parts", partition_names=[name]) == 3

@@ -5,6 +5,7 @@ mod codec;
 pub use codec::Undecoded;
 
 use crate::context::{Context, Shared};
+use crate::declare::partitions;
 use crate::failure::Failure;
 use crate::rest::RestCall;
 use crate::table::{self, Method, Reply};
@@ -15,15 +16,15 @@ use bytes::Bytes;
 
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, Weak};
 use tonic::server::{Grpc, UnaryService};
 use tonic::{Code, Status};
 use vicinal_access::{Key, Secret};
 use vicinal_config::Config;
 use vicinal_gate::{Answer, Call, Content, Rpc, Shapes};
-use vicinal_service::{Boxed, Native, Service};
+use vicinal_service::{AfterUndo, Boxed, Collection, Native, Service};
 use vicinal_transport::status::status;
-use vicinal_types::Clock;
+use vicinal_types::{Clock, Error};
 
 /// A byte of JSON becomes up to so many in a tree of values.
 const JSON: Content = Content::Times(100);
@@ -72,7 +73,9 @@ impl MilvusDoor {
             timestamps: Default::default(),
             views: Default::default(),
         };
-        Self { service, shared: Arc::new(shared), methods: table::methods().into() }
+        let shared = Arc::new(shared);
+        service.after_undo(restoring_partitions(Arc::downgrade(&service), Arc::clone(&shared)));
+        Self { service, shared, methods: table::methods().into() }
     }
 
     /// The most bytes that a request may have.
@@ -189,4 +192,20 @@ fn lacking(path: &str) -> Failure {
             Failure::unimplemented(format!("the method {method}"))
         }
     }
+}
+
+/// What follows an undo. The service keeps it, so it must not keep the service.
+fn restoring_partitions(service: Weak<Service>, shared: Arc<Shared>) -> AfterUndo {
+    Box::new(move |call: Call, collection: Arc<Collection>| {
+        let native = Native::new(service.upgrade().expect("the service is the caller"), call);
+        let cx = Context { native, shared: Arc::clone(&shared), header_database: String::new() };
+        Box::pin(async move {
+            partitions::restore(&cx, &collection).await.map_err(|failure| {
+                Error::unavailable(format!(
+                    "the rows are back, but their partitions may not be; repeat the undo: {}",
+                    failure.reason()
+                ))
+            })
+        })
+    })
 }

@@ -27,7 +27,7 @@ mod store;
 mod writes;
 
 pub use declared::Declared;
-pub use native::{AccessEdit, Native, declaration_out};
+pub use native::{AccessEdit, AfterUndo, Native, declaration_out};
 
 use crate::convert::Defaults;
 use crate::local::{Local, shutting_down};
@@ -39,7 +39,7 @@ use ids::IdBlock;
 use maps::RunningMaps;
 use profiles::Profiles;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 use tokio::task::JoinSet;
 use vicinal_config::Config;
@@ -69,6 +69,7 @@ pub struct Service {
     snapshot_rate: u64,
     store_reads: Shares,
     history_calls: Shares,
+    after_undo: OnceLock<AfterUndo>,
     feed_waits: feed::FeedWaits,
     maps: RunningMaps,
     profiles: Profiles,
@@ -150,6 +151,7 @@ impl Service {
             snapshot_rate: config.snapshots.bytes_per_second,
             store_reads: Shares::new(store::READS_MAX),
             history_calls: Shares::new(history::CALLS_MAX),
+            after_undo: OnceLock::new(),
             maps: RunningMaps::default(),
             ids: IdBlock::default(),
             models,
@@ -165,6 +167,11 @@ impl Service {
     /// Users, keys and roles.
     pub fn auth(&self) -> &Arc<Auth> {
         &self.auth
+    }
+
+    /// Lets the door that keeps notes follow each undo. Only the first call counts.
+    pub fn after_undo(&self, follow: AfterUndo) {
+        self.after_undo.get_or_init(|| follow);
     }
 
     /// Runs a change of the catalogue. Its outcome reaches the audit log even if the client has

@@ -22,7 +22,9 @@ mod slow_checks;
 mod table;
 
 pub use convert::filter_in;
-pub use handlers::{AccessEdit, Declared, Native, Service, ServiceParts, declaration_out};
+pub use handlers::{
+    AccessEdit, AfterUndo, Declared, Native, Service, ServiceParts, declaration_out,
+};
 pub use local::{Answers, Boxed};
 pub use monitor::{Collector, settings_signs};
 pub use route::Name;

@@ -4,16 +4,19 @@ use super::draft::{self, Draft, int_value};
 use super::lookup;
 use crate::context::Context;
 use crate::failure::{Code, Failure, Outcome};
-use crate::notes::{DEFAULT_PARTITION, PARTITION_COLUMN, Partition};
+use crate::notes::{self, DEFAULT_PARTITION, Notes, PARTITION_COLUMN, Partition};
 use crate::pairs::pair;
 use crate::proto::milvus::*;
 use crate::view::View;
 use crate::{names, timestamps};
 use vicinal_api::v1;
-use vicinal_service::Name;
+use vicinal_service::{Collection, Name};
 
 /// Milvus' limit. Their names then take at most a quarter of the notes.
 pub(super) const PARTITIONS_MAX: usize = 1_024;
+
+/// So many dropped partitions stay in the notes, of which they take at most a sixteenth.
+const DROPPED_MAX: usize = 256;
 
 /// It succeeds if there is one.
 pub(crate) async fn create(cx: &Context, request: CreatePartitionRequest) -> Outcome<()> {
@@ -62,7 +65,9 @@ pub(crate) async fn drop(cx: &Context, request: DropPartitionRequest) -> Outcome
     }
     let decide = |now: &View, draft: &mut Draft| {
         if now.id() == view.id() {
-            draft.notes.partitions.retain(|partition| partition.number != number);
+            let dropped = &mut draft.notes.dropped_partitions;
+            dropped.extend(draft.notes.partitions.extract_if(.., |of| of.number == number));
+            dropped.drain(..dropped.len().saturating_sub(DROPPED_MAX));
         }
         Ok(())
     };
@@ -71,6 +76,34 @@ pub(crate) async fn drop(cx: &Context, request: DropPartitionRequest) -> Outcome
         lookup::delete(cx, &view, rows).await?;
     }
     Ok(())
+}
+
+/// Brings back the dropped partitions that have rows again, after an undo.
+pub(crate) async fn restore(cx: &Context, collection: &Collection) -> Outcome<()> {
+    let Ok(Some(notes)) = notes::decode::<Notes>(collection.notes.bytes()) else { return Ok(()) };
+    let dropped = Vec::from_iter(notes.dropped_partitions.iter().rev().map(|of| of.number));
+    if dropped.is_empty() {
+        return Ok(());
+    }
+    let view = cx.fresh_view(&collection.database, &collection.spec.name).await?;
+    let Some(condition) = view.within(&dropped) else { return Ok(()) };
+    let mut rows_left = lookup::count(cx, &view, Some(condition)).await?;
+    let mut filled = Vec::new();
+    for number in dropped {
+        if rows_left == 0 {
+            break;
+        }
+        let rows = lookup::count(cx, &view, view.within(&[number])).await?;
+        rows_left = rows_left.saturating_sub(rows);
+        filled.extend((rows > 0).then_some(number));
+    }
+    let decide = |now: &View, draft: &mut Draft| {
+        if now.collection.id == collection.id {
+            filled.iter().for_each(|number| bring_back(&mut draft.notes, *number));
+        }
+        Ok(())
+    };
+    draft::change(cx, Name::new(view.database(), view.name()), decide).await.map(std::mem::drop)
 }
 
 pub(crate) async fn has(cx: &Context, request: HasPartitionRequest) -> Outcome<BoolResponse> {
@@ -138,4 +171,20 @@ fn droppable(view: &View, name: &str) -> Outcome<Option<i32>> {
         Ok(found) => return Ok(Some(found.number)),
     };
     Err(Failure::new(Code::Unexpected, refusal))
+}
+
+/// Lists a dropped partition again, loaded as a new one would be. One that has taken its name keeps it.
+fn bring_back(notes: &mut Notes, number: i32) {
+    let Some(at) = notes.dropped_partitions.iter().position(|of| of.number == number) else {
+        return;
+    };
+    let dropped = notes.dropped_partitions.remove(at);
+    let mut name = dropped.name.clone();
+    let mut attempt = 0;
+    while notes.partitions.iter().any(|partition| partition.name == name) {
+        attempt += 1;
+        // A name has at most 255 bytes.
+        name = format!("{:.240}_restored_{attempt}", dropped.name);
+    }
+    notes.partitions.push(Partition { name, is_loaded: notes.is_loaded_whole, ..dropped });
 }

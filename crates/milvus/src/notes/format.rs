@@ -62,6 +62,9 @@ pub(crate) struct Notes {
     /// Whether it has got the hidden column of keys.
     #[prost(bool, tag = "17")]
     pub(crate) has_long_keys: bool,
+    /// The latest last. An undo may bring their rows back. Earlier releases ignore them.
+    #[prost(message, repeated, tag = "18")]
+    pub(crate) dropped_partitions: Vec<Partition>,
     #[prost(message, optional, tag = "30")]
     pub(crate) restore: Option<Restore>,
 }
@@ -186,6 +189,7 @@ mod tests {
             is_loaded_whole: true,
             long_names: Vec::new(),
             has_long_keys: false,
+            dropped_partitions: Vec::new(),
             restore: Some(Restore {
                 collection_id: 1,
                 snapshot: "s".into(),
@@ -201,6 +205,13 @@ mod tests {
         assert_eq!(decode(golden).expect("version 1"), Some(notes));
         let later = decode::<Notes>(b"milvus\x03").expect_err("a later version").to_string();
         assert!(later.contains("version 3, and this node reads 2"), "{later}");
+    }
+
+    #[test]
+    fn dropped_partitions_keep_version_1() {
+        let dropped_partitions = vec![Partition { number: 1, ..Default::default() }];
+        let notes = Notes { dropped_partitions, ..Default::default() };
+        assert_eq!(notes.stored(), b"milvus\x01\x92\x01\x02\x10\x01");
     }
 
     #[test]

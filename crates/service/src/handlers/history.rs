@@ -4,6 +4,7 @@ use super::Service;
 use super::snapshot_rights::is_listed;
 use crate::convert;
 use crate::route::Name;
+use std::sync::Arc;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
 use vicinal_engine::{
@@ -143,9 +144,13 @@ impl Service {
         if !request.dry_run {
             self.admit_change(call, &collection.database)?;
         }
+        let written = (!request.dry_run).then(|| Arc::clone(collection.info()));
         let undo = convert::undo_in(request, &collection, began)?;
         let UndoOutcome { restored, removed, skipped, positions, erased_micros } =
             self.lengthy(call, move |_, cancel| collection.undo(&undo, cancel)).await?;
+        if let Some((follow, written)) = self.after_undo.get().zip(written) {
+            follow(call.clone(), written).await?;
+        }
         call.note_rows(restored + removed);
         let (positions, began_us) = (convert::positions_out(positions), convert::micros_out(began));
         let warnings = Vec::from_iter(erased_micros.map(|_| {

@@ -28,6 +28,9 @@ pub struct Native {
 /// Changes a copy of the registry, and returns the words for the audit log.
 pub type AccessEdit = Box<dyn FnOnce(&mut Registry) -> Result<String> + Send>;
 
+/// Makes a collection's notes fit the rows that an undo has brought back. It gets the undo's call.
+pub type AfterUndo = Box<dyn Fn(Call, Arc<Collection>) -> Boxed<'static, Result<()>> + Send + Sync>;
+
 /// The whole declaration of a collection, as a message that can be applied again.
 pub fn declaration_out(collection: &Collection) -> v1::CollectionSpec {
     convert::spec_out(&collection.spec)
