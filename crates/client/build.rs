@@ -17,10 +17,11 @@ const UNFROZEN: &str = "Vectors ColumnValues RowBatch InsertRequest UpsertReques
 /// The fields that are shared instead of copied.
 const BYTES: [&str; 2] = [".vicinal.v1.Vectors.packed", ".vicinal.v1.MultiVectors.packed"];
 
-/// What stays as it was released. The last two answers are `Copy`, which their later text is not.
+/// What stays as it was released. The last four answers are `Copy`, which their later text is not.
 const RELEASED: &str = concat!(
     include_str!("build/released.txt"),
-    "message DropCollectionResponse\nmessage DropColumnResponse\n"
+    "message DropCollectionResponse\nmessage DropColumnResponse\n",
+    "message DrainResponse\nmessage RemoveResponse\n"
 );
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -5,6 +5,7 @@ use crate::connect::Client;
 use crate::error::Result;
 use crate::link::Link;
 use crate::proto;
+use vicinal_api::v1;
 
 /// Whether a node that still has replicas may be removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,8 +52,18 @@ impl Client {
     /// # Errors
     /// `NOT_FOUND` for the node. `PERMISSION_DENIED` unless the caller is an admin.
     pub async fn drain(&self, node_id: u64) -> Result<()> {
-        let send = |link: Link, request| async move { link.cluster().drain(request).await };
-        self.call(proto::DrainRequest { node_id, undo: false }, send).await.map(drop)
+        self.drain_with_warnings(node_id).await.map(drop)
+    }
+
+    /// Like [`drain`](Self::drain), and names the drops that would be lost with the node.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn drain_with_warnings(&self, node_id: u64) -> Result<Vec<String>> {
+        let message = proto::DrainRequest { node_id, undo: false };
+        let send = |link: Link, sent| link.unary("/vicinal.v1.Cluster/Drain", sent);
+        let v1::DrainResponse { warnings } = self.call(message, send).await?;
+        Ok(warnings)
     }
 
     /// Lets a drained node hold replicas again.
@@ -69,8 +80,23 @@ impl Client {
     /// # Errors
     /// As [`drain`](Self::drain), and a refusal if a shard would lose its majority.
     pub async fn remove_node(&self, node_id: u64, removal: Removal) -> Result<()> {
+        self.remove_node_with_warnings(node_id, removal).await.map(drop)
+    }
+
+    /// Like [`remove_node`](Self::remove_node), and names the drops that were lost with the node.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn remove_node_with_warnings(
+        &self,
+        node_id: u64,
+        removal: Removal,
+    ) -> Result<Vec<String>> {
         let request = proto::RemoveRequest { node_id, force: removal == Removal::Forced };
-        self.answer(self.live_link().await?.cluster().remove(self.request(request)).await).map(drop)
+        let sent =
+            self.live_link().await?.unary("/vicinal.v1.Cluster/Remove", self.request(request));
+        let v1::RemoveResponse { warnings } = self.answer(sent.await)?;
+        Ok(warnings)
     }
 
     /// Begins to move a shard's replica to another node. The call is sent once.

@@ -4,8 +4,9 @@ use super::flags::Args;
 use super::naming::resolve;
 use super::waiting::Patience;
 use serde_json::json;
-use vicinal_client::Removal;
+use std::io::IsTerminal as _;
 use vicinal_client::proto::{NodeState, StatusResponse};
+use vicinal_client::{Client, Removal};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
@@ -52,6 +53,10 @@ pub struct RemoveArgs {
     #[arg(long)]
     force: bool,
 
+    /// Do not ask on a terminal, although dropped collections are lost with it.
+    #[arg(long, short = 'y')]
+    yes: bool,
+
     #[command(flatten)]
     common: Args,
 }
@@ -59,19 +64,19 @@ pub struct RemoveArgs {
 pub(super) async fn drain(args: &DrainArgs) -> Result<(), Failure> {
     let client = args.common.connection.connect().await?;
     let node = resolve(&client, &args.node).await?;
+    let warnings = if args.undo { Vec::new() } else { client.drain_with_warnings(node).await? };
+    warn(&warnings);
     let (state, text) = if args.undo {
         client.undrain(node).await?;
         ("up", "may hold replicas again".to_owned())
     } else if args.wait {
-        client.drain(node).await?;
         args.patience.until(|| client.cluster_status(), |now| not_drained(now, node)).await?;
         ("drained", format!("is drained; `vicinal cluster remove {node}` takes it out"))
     } else {
-        client.drain(node).await?;
         ("draining", "is being drained; `vicinal cluster status` shows the moves".to_owned())
     };
     if args.common.json {
-        return output::json(&json!({ "node_id": node, "state": state }));
+        return output::json(&json!({ "node_id": node, "state": state, "warnings": warnings }));
     }
     output::line(format_args!("node {node} {text}"))
 }
@@ -88,9 +93,36 @@ pub(super) async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     let removal = if args.force { Removal::Forced } else { Removal::Drained };
     let client = args.common.connection.connect().await?;
     let node = resolve(&client, &args.node).await?;
-    client.remove_node(node, removal).await?;
+    let is_attended = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    if is_attended && !args.yes && !args.force && !may_lose_drops(&client, node).await? {
+        return Err(Failure::new(format!("node {node} was not removed")));
+    }
+    let warnings = client.remove_node_with_warnings(node, removal).await?;
+    warn(&warnings);
     if args.common.json {
-        return output::json(&json!({ "node_id": node, "state": "removed" }));
+        return output::json(&json!({ "node_id": node, "state": "removed", "warnings": warnings }));
     }
     output::line(format_args!("node {node} is removed; stop it and delete its directory"))
+}
+
+/// Asks, if drops would be lost with a drained node. Draining it again names them, and changes nothing.
+async fn may_lose_drops(client: &Client, node: u64) -> Result<bool, Failure> {
+    let nodes = client.cluster_status().await?.nodes;
+    let is_drained = nodes.iter().any(|of| of.node_id == node && of.state() == NodeState::Drained);
+    let warnings = if is_drained { client.drain_with_warnings(node).await? } else { Vec::new() };
+    if warnings.is_empty() {
+        return Ok(true);
+    }
+    warn(&warnings);
+    output::note(format_args!("remove node {node} all the same? Type `{node}`:"));
+    let mut answer = String::new();
+    let read = std::io::stdin().read_line(&mut answer);
+    read.map_err(|error| Failure::new(format!("cannot read the answer: {error}")))?;
+    Ok(answer.trim().parse() == Ok(node))
+}
+
+fn warn(warnings: &[String]) {
+    for warning in warnings {
+        output::note(format_args!("warning: {warning}"));
+    }
 }

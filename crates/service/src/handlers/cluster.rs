@@ -1,5 +1,6 @@
 //! The nodes of the cluster, the places of its shards, and its feature level.
 
+mod leaving;
 mod overview;
 
 use super::Service;
@@ -50,8 +51,16 @@ impl Service {
     ) -> Result<v1::DrainResponse> {
         let v1::DrainRequest { node_id, undo } = request;
         let detail = format!("node {node_id}{}", if undo { ", undone" } else { "" });
-        self.manage(call, detail, move |engine| engine.drain(NodeId(node_id), !undo)).await?;
-        Ok(v1::DrainResponse {})
+        let node = NodeId(node_id);
+        let drain = move |engine: &Engine| {
+            engine.drain(node, !undo)?;
+            Ok(if undo {
+                Vec::new()
+            } else {
+                leaving::at_stake(&engine.drops_at_stake(node)?, node)
+            })
+        };
+        Ok(v1::DrainResponse { warnings: self.manage(call, detail, drain).await? })
     }
 
     pub(crate) async fn remove_node(
@@ -61,8 +70,12 @@ impl Service {
     ) -> Result<v1::RemoveResponse> {
         let v1::RemoveRequest { node_id, force } = request;
         let detail = format!("node {node_id}{}", if force { ", forced" } else { "" });
-        self.manage(call, detail, move |engine| engine.remove_node(NodeId(node_id), force)).await?;
-        Ok(v1::RemoveResponse {})
+        let node = NodeId(node_id);
+        let remove = move |engine: &Engine| {
+            let drops = engine.drops_at_stake(node)?;
+            engine.remove_node(node, force).map(|()| leaving::lost(&drops, node))
+        };
+        Ok(v1::RemoveResponse { warnings: self.manage(call, detail, remove).await? })
     }
 
     pub(crate) async fn move_replica(

@@ -1,7 +1,9 @@
 //! The commands that run a cluster, and client commands with several addresses.
 
 use crate::process::{Server, Setup, one_line, until, vicinal, write_file};
+use crate::screens::in_terminal;
 use serde_json::{Value, json};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 /// Nodes in one directory, and a shell whose commands know all of their addresses.
@@ -188,4 +190,35 @@ fn commands_metrics_and_the_log_know_a_node_by_its_name() {
     assert_eq!(desk.json(&format!("cluster remove {name} --force"))["node_id"], 3);
     let log = first.kill().lines.join("\n");
     assert!(log.contains("new members: voters are on node 1 (127.0.0.1:"), "{log}");
+}
+
+#[test]
+fn a_drain_and_a_removal_name_the_drops_that_go_with_the_node() {
+    let mut desk = Desk::new();
+    write_rows(&desk.path("rows.jsonl"));
+    for name in ["saved", "lost"] {
+        let rest = "replicas: 1\nvectors: [{name: v, dimension: 2, metric: l2}]";
+        write_file(&desk.path("c.yaml"), format!("collection: {name}\n{rest}\n"));
+        desk.run("apply -f c.yaml");
+        desk.run(&format!("import -c {name} rows.jsonl"));
+        desk.run(&format!("drop -c {name} -y"));
+    }
+    desk.add();
+    desk.whole(2);
+    desk.addresses.remove(0);
+    let drain = "cluster drain 1 --wait --timeout 120s";
+    let said = String::from_utf8(desk.output(drain).stderr).expect("UTF-8");
+    let warning = said.lines().find(|line| line.contains("`default/saved`")).expect(&said);
+    desk.run(warning.rsplit_once(": vicinal ").expect(warning).1);
+    desk.run(drain);
+
+    let mut child = in_terminal(desk.nodes[1].as_ref().expect("it runs"), "cluster remove 1");
+    let mut keys = child.stdin.take().expect("a pipe");
+    keys.write_all(b"no\n").expect("it reads");
+    let shown = child.wait_with_output().expect("it ends").stdout;
+    assert!(String::from_utf8_lossy(&shown).contains("undrop -c lost"));
+
+    let warnings = desk.json("cluster remove 1")["warnings"].to_string();
+    assert!(warnings.contains("`default/lost` was lost"), "{warnings}");
+    assert_eq!(desk.run("count -c saved").trim(), "50");
 }

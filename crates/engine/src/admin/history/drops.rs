@@ -15,6 +15,9 @@ use vicinal_types::{Cancel, CollectionId, Error, NodeId, Reason, RequestId, Resu
 /// A drop waits so long for its rows to be sealed, and as long again for what is in files without that.
 const KEEPING_MAX: Duration = Duration::from_secs(10);
 
+/// A drain or a removal waits so long to hear of drops. Its node may be gone for good.
+const LISTING_MAX: Duration = Duration::from_secs(2);
+
 /// What a drop has kept.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Kept {
@@ -64,6 +67,11 @@ impl KeptDrop {
     /// Whether it is of a database, and has this name or any.
     pub fn is_of(&self, database: &str, name: Option<&str>) -> bool {
         self.database == database_name(database) && name.is_none_or(|name| self.name == name)
+    }
+
+    /// Whether no other nodes than these have one of its shards.
+    pub fn needs_one_of(&self, nodes: &[NodeId]) -> bool {
+        self.shards.iter().any(|copies| copies.iter().all(|copy| nodes.contains(&copy.node)))
     }
 
     fn new(mut copies: Vec<(NodeId, DroppedShard)>, own: NodeId) -> Self {
@@ -143,6 +151,21 @@ impl Engine {
                 drops.kept.push(drop);
             }
         }
+        Ok(drops)
+    }
+
+    /// The drops that are lost if a node goes, together with the nodes that are being drained.
+    ///
+    /// # Errors
+    /// As [`drops`](Self::drops).
+    pub fn drops_at_stake(&self, node: NodeId) -> Result<Drops> {
+        let mut drops = self.drops(&self.cluster().within(LISTING_MAX))?;
+        let overview = self.cluster().overview();
+        let leaving = overview.nodes.iter().filter(|of| of.is_draining || of.node == node);
+        let leaving = Vec::from_iter(leaving.map(|of| of.node));
+        drops.kept.retain(|drop| {
+            drop.needs_one_of(&leaving) && drop.shards.iter().flatten().any(|of| of.node == node)
+        });
         Ok(drops)
     }
 
