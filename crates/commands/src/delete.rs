@@ -1,5 +1,6 @@
 //! `vicinal delete`.
 
+use crate::past::Past;
 use serde_json::json;
 use vicinal_terminal::connection::{Target, block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
@@ -47,6 +48,7 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
         let collection = args.target.connect().await?;
+        let past = Past::warn_if_small(&collection).await;
         let answer = if args.ids.is_empty() {
             let filter = args.filter.within(args.key.ask(&collection).await?.as_ref())?;
             collection.delete_where(filter.expect("the flags require ids or a filter")).await?
@@ -66,7 +68,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             return output::json(&json!({ "deleted": rows, "session": session, "copies": copies }));
         }
         output::note(written_text("deleted", rows, answer.copies));
-        crate::undo::offer(&args.target, &collection, &answer.positions, rows, answer.copies).await;
+        past.offer(&args.target, &answer.positions, rows, answer.copies).await;
         Ok(())
     })
 }

@@ -1,6 +1,7 @@
 //! `vicinal drop`.
 
 use crate::confirmation::confirmed;
+use crate::past::Past;
 use crate::{erase, undrop};
 use vicinal_client::Code;
 use vicinal_terminal::connection::{Target, block_on};
@@ -52,6 +53,9 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             None => format!("`{name}` with {rows} rows"),
         };
         let more = if args.erase { ", and erase the collection's past for good" } else { "" };
+        if !args.erase {
+            Past::warn_if_small(&collection).await;
+        }
         if !args.yes && !confirmed(&format!("drop {what}{more}"), &name)? {
             output::note("nothing was dropped");
             return Ok(());

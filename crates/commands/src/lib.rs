@@ -40,5 +40,6 @@ pub mod verify;
 
 mod confirmation;
 mod far_work;
+mod past;
 mod reading;
 mod recall;

@@ -1,6 +1,7 @@
 //! `vicinal tenants`.
 
 use crate::confirmation::confirmed;
+use crate::past::Past;
 use crate::reading::{ReadArgs, print_missing};
 use serde_json::json;
 use std::cmp::Reverse;
@@ -124,6 +125,7 @@ fn print_table(shown: &[TenantSize], all: &[TenantSize]) -> Result<(), Failure> 
 
 async fn drop_tenant(args: &Args, collection: &Collection, text: &str) -> Result<(), Failure> {
     let tenant = Keyed::parse(text, &collection.describe().await?)?;
+    let past = Past::warn_if_small(collection).await;
     if !args.yes {
         let rows = output::count(collection.count_where(tenant.filter()).await?);
         if !confirmed(&format!("drop tenant `{text}` with {rows} rows"), text)? {
@@ -140,7 +142,6 @@ async fn drop_tenant(args: &Args, collection: &Collection, text: &str) -> Result
     }
     let done = written_text("deleted", answer.deleted, answer.copies);
     output::note(format_args!("tenant `{text}`: {done}"));
-    crate::undo::offer(&args.target, collection, &answer.positions, answer.deleted, answer.copies)
-        .await;
+    past.offer(&args.target, &answer.positions, answer.deleted, answer.copies).await;
     Ok(())
 }

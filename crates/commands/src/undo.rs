@@ -3,9 +3,8 @@
 use crate::confirmation::confirmed;
 use serde_json::json;
 use std::io::IsTerminal as _;
-use std::time::Duration;
-use vicinal_client::proto::{Copies, Position, UndoResponse};
-use vicinal_client::{Collection, Moment, Reason, Undo, Value, embedding};
+use vicinal_client::proto::{Position, UndoResponse};
+use vicinal_client::{Collection, Moment, Undo, Value, embedding};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::FilterArgs;
@@ -15,9 +14,6 @@ use vicinal_terminal::{output, way_back};
 
 /// The earliest moment that a server takes, in 1973.
 const MOMENT_MIN_US: i64 = 100_000_000_000_000;
-
-/// How long a finished write waits to hear whether there is a past.
-const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
@@ -165,23 +161,4 @@ async fn name_missing_vectors(target: &Target, collection: &Collection) -> Resul
         }
     }
     Ok(())
-}
-
-/// Prints the command that takes a write back, if it may have changed a row and there is a past.
-pub(crate) async fn offer(
-    target: &Target,
-    collection: &Collection,
-    positions: &[Position],
-    rows: u64,
-    copies: Option<Copies>,
-) {
-    if (rows > 0 || copies.is_some_and(|of| of.pending)) && !keeps_no_past(collection).await {
-        way_back::by_positions(target, positions).into_iter().for_each(output::note);
-    }
-}
-
-/// Asks for an empty page of the feed. `DescribeHistory` needs a right that writers lack.
-async fn keeps_no_past(collection: &Collection) -> bool {
-    let page = tokio::time::timeout(PATIENCE, collection.changes().next_page()).await;
-    matches!(page, Ok(Err(failed)) if failed.reason == Reason::HistoryOff)
 }

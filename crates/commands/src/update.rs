@@ -1,6 +1,7 @@
 //! `vicinal update`.
 
 use crate::describe::multi;
+use crate::past::Past;
 use serde_json::json;
 use vicinal_client::{Rows, ScalarType, Scalars, Vectors, proto, scalar_type, vector_type};
 use vicinal_files::{parse_multi, parse_sparse, parse_value, parse_vector, scalars};
@@ -64,6 +65,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             args.filter.filter()
         }?;
         let passing = if filter.is_some() { " that passes" } else { "" };
+        let past = Past::warn_if_small(&collection).await;
         let answer = match filter {
             Some(filter) if ids.is_empty() => {
                 let mut update = collection.update_where(filter);
@@ -103,7 +105,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         for id in missing {
             output::note(format_args!("there is no row {id}{passing}"));
         }
-        crate::undo::offer(&args.target, &collection, positions, updated, answer.copies).await;
+        past.offer(&args.target, positions, updated, answer.copies).await;
         Ok(())
     })
 }

@@ -148,6 +148,7 @@ impl Service {
     ) -> Result<v1::DescribeCollectionResponse> {
         let mut described = self.read(call, request).await?;
         convert::repeat_declaration!(described);
+        described.history_room_bytes = self.local.engine.small_history_room();
         self.local.fits(described)
     }
 

@@ -147,6 +147,11 @@ impl Engine {
         HistoryFigures { bytes: room.past_bytes(), cut_short, small_room: room.small_room() }
     }
 
+    /// The most bytes of this node's past, if its disk has room only for a small one.
+    pub fn small_history_room(&self) -> Option<u64> {
+        self.background().disk_room().small_room()
+    }
+
     /// How long this node keeps them.
     pub fn history_keep(&self) -> Duration {
         self.options().history.keep

@@ -53,6 +53,24 @@ fn a_small_past_fits_a_disk_with_little_room() {
 }
 
 #[test]
+fn a_slip_on_a_disk_with_little_room_is_warned_of_first() {
+    let desk = Desk::loaded(|setup| {
+        setup.with("STORAGE__DISK_RESERVE_BYTES", 512 << 20).with("STORAGE__LIMIT_BYTES", 3 << 29)
+    });
+    for slip in [
+        "delete -c docs --filter n<100",
+        "update -c docs --filter n<200 --set n=1",
+        "tenants -c docs --drop t2 -y",
+    ] {
+        let said = desk.says(slip, &["may be final", "if the past has room for it"]);
+        assert!(said.starts_with("warning"), "{said}");
+    }
+    let unconfirmed = desk.server.command(&["drop", "-c", "docs"]).output().expect("it starts");
+    assert!(String::from_utf8_lossy(&unconfirmed.stderr).contains("may be final"));
+    assert!(desk.count("docs") > 0);
+}
+
+#[test]
 fn rows_that_come_back_without_vectors_are_named_with_their_cure() {
     let model = Mock::start();
     let desk = Desk::loaded(|setup| {
