@@ -73,6 +73,8 @@ pub struct SegmentFile {
     home: OnceLock<Home>,
     tenancy: Tenancy,
     window: Option<Window>,
+    /// The bytes that the rows point into.
+    stored: Arc<SectionFile>,
 }
 
 /// From ids to rows: hashes in order, and the row of each. Rows with one hash ascend, so their keys do too.
@@ -160,7 +162,21 @@ impl SegmentFile {
             home,
             tenancy,
             window: None,
+            stored: Arc::new(file),
         })
+    }
+
+    /// Checks the bytes of the rows again. A mapped file can go bad after it was opened.
+    ///
+    /// # Errors
+    /// `Corrupt` naming the file and what is wrong with it.
+    pub fn verify(&self) -> Result<()> {
+        self.stored.verify_all().map_err(Error::from)
+    }
+
+    /// The name of its file in the shard's folder.
+    pub fn file_name(&self) -> String {
+        self.stored.path().file_name().expect("it is a file").to_string_lossy().into_owned()
     }
 
     /// The keeper of a column's ledger, if the column is far and has lists.

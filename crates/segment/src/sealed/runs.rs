@@ -132,6 +132,7 @@ impl SegmentFile {
             column_bytes: Vec::new(),
             sizes: ColumnSizes::default(),
             home: OnceLock::new(),
+            stored: Arc::clone(&self.stored),
             window: Some(Window { whole: Arc::clone(self), run, cuts: Mutex::default() }),
         }
     }

@@ -1,6 +1,7 @@
 //! The inputs of a merge, and its output until that is installed.
 
 use super::Merges;
+use crate::checks::Suspect;
 use crate::shard::files::{FileKind, digest};
 use crate::shard::indexes::Origin;
 use std::ops::Range;
@@ -203,6 +204,20 @@ impl Merges {
         };
         // Read the schema after the inputs, so that it knows every column of their rows.
         self.with_values(inputs, &self.files.durable_settings().schema, cancel, write).map(Some)
+    }
+
+    /// Fails if rows to be copied are damaged, and starts their repair. In the copy the damage would
+    /// have a good checksum.
+    pub(super) fn verify_inputs(&self, inputs: &[Input]) -> Result<()> {
+        for input in inputs.iter().filter(|input| input.kept_count() > 0) {
+            input.view.file.verify().inspect_err(|_| {
+                let Some(background) = self.base.background.upgrade() else { return };
+                let file = input.view.file.file_name();
+                let collection = self.base.collection;
+                background.checks().suspect(Suspect { collection, file, checked: None });
+            })?;
+        }
+        Ok(())
     }
 
     /// Writes the file of the new segment, with the number that was decided or taken. With a pack and

@@ -36,6 +36,7 @@ impl Merges {
         cancel: &Cancel,
         work: impl FnOnce(&[SegmentPart<'_>], &Schema) -> Result<T>,
     ) -> Result<T> {
+        self.verify_inputs(inputs)?;
         let mut scratch = Vec::new();
         let mut fetch = |input: &Input| {
             let far = input.view.file.rows.far.as_ref().filter(|_| input.kept_count() > 0);
@@ -115,6 +116,7 @@ impl Merges {
         (id, pack): (SegmentId, &StoredPack),
         files: &mut Vec<PathBuf>,
     ) -> Result<Output> {
+        self.verify_inputs(inputs)?;
         let parts: Vec<_> = inputs.iter().filter_map(|input| input.part(None)).collect();
         let own = self.queue.lock().moving.own_head(&pack.name);
         let head = own.map_or_else(|| self.store()?.get_head(&pack.name, &self.base.cancel), Ok);

@@ -172,6 +172,25 @@ fn whoever_finds_damage_keeps_all_users_of_the_file_from_serving_it_92() {
 }
 
 #[test]
+fn a_merge_copies_no_damage_and_starts_the_repair_92() {
+    let desk = Desk::new();
+    let setup = desk.setup("node").with("STORAGE__VERIFY_S", 0);
+    let server = setup.start();
+    load(&server, desk.directory.path());
+    say(&server, "clone -c tickets --into twin");
+    damage_rows(&setup.data().join("groups/1"));
+    say(&server, "delete -c tickets --filter n>=150");
+    // It fails if the merge comes first.
+    server.command(&["flush", "-c", "tickets"]).output().expect("it starts");
+    for name in ["tickets", "twin"] {
+        until("a refusal that names the file", || {
+            let output = server.command(&["count", "-c", name]).output().expect("it starts");
+            String::from_utf8_lossy(&output.stderr).find(".rows")
+        });
+    }
+}
+
+#[test]
 fn the_doctor_tells_of_backups_in_the_data_directory_92() {
     let desk = Desk::new();
     let server = Setup::new(desk.directory.path()).with("SNAPSHOTS__EVERY_S", 3_600).start();
