@@ -215,6 +215,15 @@ async fn a_write_waits_for_a_slow_leader_and_follows_a_new_one_with_the_same_id(
 }
 
 #[tokio::test]
+async fn a_call_without_a_route_leaves_a_first_address_that_is_cut_off() {
+    let cluster = Cluster::start().await;
+    let collection = cluster.learned(Client::builder()).await;
+    cluster.servers[0].script.is_cut_off.store(true, SeqCst);
+    let answer = within_time(collection.describe()).await.expect_err("no script describes");
+    assert_eq!(answer.code(), Code::Unimplemented, "another node has answered");
+}
+
+#[tokio::test]
 async fn a_call_that_may_not_be_repeated_is_sent_once() {
     let cluster = Cluster::start().await;
     let collection = cluster.learned(Client::builder().retry(Retry::NEVER)).await;

@@ -31,6 +31,8 @@ pub(crate) struct Script {
     pub(crate) is_hanging: AtomicBool,
     /// It answers no write and no search.
     pub(crate) is_stuck: AtomicBool,
+    /// It answers no call about collections, and tells health checks that it has no majority.
+    pub(crate) is_cut_off: AtomicBool,
 }
 
 impl Script {
@@ -118,8 +120,14 @@ impl Service<http::Request<Body>> for Services {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        if self.scripted.0.is_hanging.load(Ordering::SeqCst) {
+        let is_cut_off = self.scripted.0.is_cut_off.load(Ordering::SeqCst);
+        let is_kept = is_cut_off && request.uri().path().starts_with("/vicinal.v1.Collections/");
+        if is_kept || self.scripted.0.is_hanging.load(Ordering::SeqCst) {
             Box::pin(std::future::pending())
+        } else if is_cut_off && request.uri().path() == "/grpc.health.v1.Health/Check" {
+            let mut answer = Status::unimplemented("no health").into_http::<Body>();
+            answer.headers_mut().insert("vicinal-cut-off", http::HeaderValue::from_static("true"));
+            Box::pin(std::future::ready(Ok(answer)))
         } else if request.uri().path() == "/vicinal.v1.Cluster/Route" {
             let mut grpc = tonic::server::Grpc::new(vicinal_api::SizedCodec::default());
             let scripted = self.scripted.clone();

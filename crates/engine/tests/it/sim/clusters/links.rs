@@ -2,12 +2,16 @@
 
 use super::network::Millis;
 use super::run::Run;
-use crate::fixture::{NAME, insert, range};
-use vicinal_engine::LinkFault;
-use vicinal_types::{Cancel, NodeId};
+use crate::fixture::{NAME, insert, range, rows};
+use std::sync::mpsc;
+use vicinal_engine::{LinkFault, Write};
+use vicinal_types::{Cancel, ErrorKind, NodeId};
 
 /// Writes go on within this time.
 const OUTAGE_MAX: Millis = 5_000;
+
+/// A node that is cut off refuses its open writes within this time. It needs up to 3 s to notice.
+const REFUSAL_MAX: Millis = 3_500;
 
 impl Run {
     /// Three nodes, of which each leads one shard.
@@ -23,6 +27,11 @@ impl Run {
     fn cut(&self, one: u64, other: u64) {
         let ways = [(one, other), (other, one)].map(|(from, to)| (NodeId(from), NodeId(to)));
         self.0.lock().network.lock().weather.partition.extend(ways);
+    }
+
+    fn cut_off(&self, node: u64) {
+        self.0.lock().partition_until = Millis::MAX;
+        (1..=3).filter(|other| *other != node).for_each(|other| self.cut(node, other));
     }
 
     /// Writes rows of all shards through one node, and repeats that as a client would.
@@ -138,12 +147,46 @@ fn writes_go_on_under_every_other_kind_of_cut() {
 }
 
 #[test]
+fn a_node_that_is_cut_off_does_not_keep_a_write_for_a_leader() {
+    let run = Run::of_three(None);
+    let since = run.0.lock().now;
+    run.cut_off(1);
+    let refusal = insert(&run.engine(1), &range(0..300), 0).expect_err("it is alone");
+    let waited = run.0.lock().now - since;
+    assert!(waited <= REFUSAL_MAX, "after {waited} ms: {refusal}");
+    assert_eq!(refusal.kind(), ErrorKind::Unavailable, "{refusal}");
+    run.write_through(2, since);
+}
+
+#[test]
+fn a_node_that_is_cut_off_does_not_keep_a_write_for_the_end_of_a_split() {
+    let run = Run::filled(1);
+    let leader = run.engine(1).cluster_status().shards[1].leader.expect("a leader").0;
+    // Without jobs the followers write no forks, so the split stays open.
+    for follower in (1..=3).filter(|node| *node != leader) {
+        run.0.lock().host(NodeId(follower)).paces.clear();
+    }
+    run.declare_shards(2);
+    run.pass(2_000);
+    let (sender, outcomes) = mpsc::channel();
+    let collection = run.engine(1).collection("", NAME).expect("it is there");
+    let write = Write::Upsert(rows(&[1], 0));
+    collection.write(write, None, Box::new(move |outcome| drop(sender.send(outcome))));
+    run.pass(REFUSAL_MAX);
+    assert!(outcomes.try_recv().is_err(), "with a majority, it waits for the split");
+    run.cut_off(1);
+    run.pass(REFUSAL_MAX);
+    let refusal = outcomes.try_recv().expect("it has ended").expect_err("the node is alone");
+    assert_eq!(refusal.kind(), ErrorKind::Unavailable, "{refusal}");
+    assert!(refusal.may_be_applied() && refusal.to_string().contains("no majority"), "{refusal}");
+}
+
+#[test]
 fn a_snapshot_without_a_majority_fails_as_soon_for_many_shards_as_for_one() {
     let waited = |shards| {
         let run = Run::joined_first(|spec| spec.shards = shards);
         let collection = run.engine(1).collection("", NAME).expect("it is there");
-        run.0.lock().partition_until = Millis::MAX;
-        [2, 3].into_iter().for_each(|other| run.cut(1, other));
+        run.cut_off(1);
         run.pass(4_000);
         let since = run.0.lock().now;
         assert!(collection.pin(&Cancel::never()).is_err());
