@@ -12,6 +12,9 @@ const CLUSTER: HeaderName = HeaderName::from_static("vicinal-cluster");
 /// `true` if the cluster that answers has more than one node.
 const HAS_PEERS: HeaderName = HeaderName::from_static("vicinal-has-peers");
 
+/// Present while the node that answers reaches no majority, so that clients need not wait for it.
+const CUT_OFF: HeaderName = HeaderName::from_static("vicinal-cut-off");
+
 /// The cluster that this server belongs to.
 pub(crate) struct Belonging {
     engine: Engine,
@@ -34,10 +37,14 @@ impl Belonging {
         ))
     }
 
-    /// Names the cluster in an answer.
+    /// Names the cluster in an answer, and says if this node is cut off from it.
     pub(crate) fn tell(&self, answer: &mut HeaderMap) {
-        let has_peers = if self.engine.known_nodes().len() > 1 { "true" } else { "false" };
+        let has_peers = self.engine.known_nodes().len() > 1;
         answer.insert(CLUSTER, self.id.clone());
-        answer.insert(HAS_PEERS, HeaderValue::from_static(has_peers));
+        answer
+            .insert(HAS_PEERS, HeaderValue::from_static(if has_peers { "true" } else { "false" }));
+        if has_peers && self.engine.check_reaches_majority().is_err() {
+            answer.insert(CUT_OFF, HeaderValue::from_static("true"));
+        }
     }
 }

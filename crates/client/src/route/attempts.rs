@@ -208,13 +208,17 @@ impl<'a> Attempts<'a> {
     }
 
     /// Says whether the node is silent, has lost its place, or is dead in the eyes of the others.
+    /// A request without a route has only the node's own word that it is cut off. That counts while
+    /// there is a better node to ask, since some requests need no majority.
     fn is_hopeless(&self, attempt: &Attempt) -> bool {
         let node = &attempt.node.0;
         let route = self.routed().and_then(|routed| routed.route());
         let is_given_up = route.zip(node.id()).is_some_and(|(route, id)| {
             route.nodes.iter().any(|of| of.node_id == id) && !has_replica(&route, id)
         });
-        !node.is_up() || is_given_up || attempt.was_best && !self.is_best(node)
+        let is_better = |other: &Node| other.is_up() && !other.is_cut_off();
+        let is_cut_off = node.is_cut_off() && self.untried(is_better).is_some();
+        !node.is_up() || is_given_up || is_cut_off || attempt.was_best && !self.is_best(node)
     }
 }
 

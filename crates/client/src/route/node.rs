@@ -17,6 +17,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// How long a node's predicted wait counts. A node that was busy once is then tried again.
 const WAIT_LIFE: Duration = Duration::from_secs(1);
 
+/// How long a node's word that it is cut off counts. A request that waits there asks again sooner.
+const CUT_OFF_LIFE: Duration = Duration::from_secs(3);
+
 /// After this many questions in vain, a node that no route names any more is forgotten.
 const FAILURES_MAX: u32 = 5;
 
@@ -39,6 +42,8 @@ struct State {
     claim: Option<Claim>,
     under_way: u32,
     wait_us: Option<(u32, Instant)>,
+    /// When it last said that it reaches no majority.
+    cut_off_at: Option<Instant>,
     failures: u32,
     next_question: Option<Instant>,
 }
@@ -58,6 +63,10 @@ impl Node {
 
     pub(super) fn is_up(&self) -> bool {
         self.state().is_up
+    }
+
+    pub(super) fn is_cut_off(&self) -> bool {
+        self.state().cut_off_at.is_some_and(|at| at.elapsed() < CUT_OFF_LIFE)
     }
 
     pub(super) fn id(&self) -> Option<u64> {
@@ -126,6 +135,10 @@ impl Node {
     /// Notes whether a request has reached the node.
     pub(super) fn note_request(&self, is_up: bool) {
         self.state().is_up = is_up;
+    }
+
+    pub(super) fn note_cut_off(&self, is_cut_off: bool) {
+        self.state().cut_off_at = is_cut_off.then(Instant::now);
     }
 
     pub(super) fn note_wait(&self, wait_us: u32) {

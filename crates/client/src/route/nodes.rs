@@ -28,6 +28,9 @@ const ADDRESSES_MAX: usize = 4 * limits::NODES_MAX;
 /// How long a connection waits for the other addresses, once most have named one cluster.
 const STRAGGLERS_WAIT: Duration = Duration::from_millis(200);
 
+/// A node that reaches no majority adds this header to its refusals and its answers to health checks.
+const CUT_OFF_HEADER: &str = "vicinal-cut-off";
+
 /// The caller's settings for a cluster. None means the cluster's setting, or the default.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Routing {
@@ -152,8 +155,9 @@ impl Nodes {
         Ok(())
     }
 
-    /// Notes the cluster that an answer names, if it names one.
+    /// Notes the cluster that an answer names, if it names one, and whether the node is cut off.
     pub(super) fn note_headers(&self, node: &Node, headers: &MetadataMap) {
+        node.note_cut_off(headers.contains_key(CUT_OFF_HEADER));
         if let Some(claim) = Claim::of_headers(headers) {
             self.known().hear(node, claim);
         }

@@ -21,6 +21,10 @@ use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, GroupId, NodeId, Res
 /// A living leader gets this long to apply a command. A delete by filter may read a large shard.
 const ANSWER_MAX: Duration = Duration::from_secs(120);
 
+/// A node without a majority keeps a command for this many election times. The other nodes have
+/// new leaders by then, and many clients go there only after a refusal.
+const CUT_OFF_ELECTIONS: u32 = 3;
+
 /// A command follows this many hints at once. After that it waits for the keeper's next round.
 const HINTS_MAX: usize = 3;
 
@@ -247,7 +251,7 @@ impl Cluster {
         let waited = self.clock.now().saturating_duration_since(began);
         let is_with_leader = asked.is_some() && asked == leader;
         let limit = if is_with_leader { ANSWER_MAX } else { self.patience() };
-        if waited >= limit {
+        if waited >= limit || self.waits_in_vain(waited, leader) {
             return self.give_up(id, &nodes);
         }
         // Without a known leader the replicas are asked in turn. They may know it.
@@ -255,6 +259,13 @@ impl Cluster {
         if let Some(to) = leader.or_else(any).filter(|_| !is_with_leader) {
             self.attempt((id, attempts), to, relay.is_some());
         }
+    }
+
+    /// Whether this node reaches neither the leader nor a majority, and the command has had its time.
+    fn waits_in_vain(&self, waited: Duration, leader: Option<NodeId>) -> bool {
+        waited >= self.setting(|options| options.election) * CUT_OFF_ELECTIONS
+            && leader.is_none_or(|leader| !self.reaches(leader))
+            && self.check_reaches_majority().is_err()
     }
 
     fn attempt(self: &Arc<Self>, (id, attempts): (u64, usize), to: NodeId, is_relayed: bool) {

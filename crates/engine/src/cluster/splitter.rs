@@ -122,21 +122,31 @@ impl Cluster {
     }
 
     /// Lets the writes go on whose splits have ended, and says whether any still wait.
+    /// A node without a majority would not hear of an end, so it refuses the others.
     fn release_writes(&self, names: &Names, now: Instant) -> bool {
         let is_over = |write: &Outdated| {
             let places = names.numbered(write.collection).map_or(&[][..], |live| live.places());
             !places.iter().any(|place| (place.group, place.splits) == (write.group, write.splits))
         };
+        let cut_off = self.check_reaches_majority().err();
         let mut waiting = self.splits.waiting.lock();
         let Some(all) = waiting.as_mut() else { return false };
-        let due = all.extract_if(.., |(since, write)| is_over(write) || now >= *since + WAIT_MAX);
+        let due = all.extract_if(.., |(since, write)| {
+            is_over(write) || cut_off.is_some() || now >= *since + WAIT_MAX
+        });
         let (due, are_waiting) = (Vec::from_iter(due), !all.is_empty());
         drop(waiting);
         for (_, write) in due {
             let (group, seconds) = (write.group, WAIT_MAX.as_secs());
             let outcome = is_over(&write).then_some(()).ok_or_else(|| {
+                let why = match &cut_off {
+                    Some(error) => format!("shard {group} is splitting, but {error}"),
+                    None => format!(
+                        "shard {group} has been splitting for {seconds} s, which needs room on the disks of most voters and a majority of the catalogue"
+                    ),
+                };
                 Error::unavailable(format!(
-                    "shard {group} has been splitting for {seconds} s, which needs room on the disks of most voters and a majority of the catalogue; other shards may have their part of the write, so retry with the same request id"
+                    "{why}; other shards may have their part of the write, so retry with the same request id"
                 ))
             });
             (write.then)(outcome);
