@@ -132,6 +132,11 @@ class Site:
     def collections(self) -> dict[str, int]:
         return {of["collection"]: of["collection_id"] for of in self.look("list", "--json")}
 
+    def role(self) -> dict[str, Any]:
+        """Empty if it never was a standby."""
+        roles: list[dict[str, Any]] = self.look("standby", "status", "--json")[0]["roles"]
+        return roles[0] if roles else {}
+
     def rows(self, name: str) -> Rows:
         return {row["id"]: row["body"] for row in self.look("export", "-c", name, "-", "--format", "jsonl")}
 

@@ -48,18 +48,25 @@ def back_up(world: World) -> None:
     world.backups[taken["snapshot"]] = Backup(world.primary, dict(world.rows))
 
 
-def sync_words(source: Site, target: Site) -> list[str]:
-    return ["sync", "--from", f"vicinal://{source.address}", "--state", str(target.state)]
+def sync_words(world: World, source: Site, target: Site) -> list[str]:
+    home = ["--standby"] if world.has_role else ["--state", str(target.state)]
+    return ["sync", "--from", f"vicinal://{source.address}", *home]
 
 
 def insist(world: World, source: Site, target: Site, *flags: str) -> None:
     """Syncs, and takes the most drastic advice of each refusal."""
-    outcome = target.attempt(*sync_words(source, target), *flags)
+    words = [*sync_words(world, source, target), *flags]
+    outcome = target.attempt(*words)
     if "name a new file" in outcome.notes:
         target.state.unlink()
-        outcome = target.attempt(*sync_words(source, target), *flags)
+        outcome = target.attempt(*words)
+    if "promote the standby" in outcome.notes:
+        target.run("standby", "promote", "--force")
+    if "demote" in outcome.notes:
+        target.run("standby", "demote")
+        outcome = target.attempt(*words)
     if "--overwrite" in outcome.notes:
-        outcome = target.attempt(*sync_words(source, target), *flags, "--overwrite")
+        outcome = target.attempt(*words, "--overwrite")
     require(outcome.is_success, "`sync` fails, and names no way out")
     original = source.rows_if_there(NAME)
     if original is not None:
@@ -73,7 +80,7 @@ def sync(world: World) -> None:
 def interrupt_sync(world: World) -> None:
     """Kills a sync when it begins to copy all rows."""
     before = world.standby.collections()
-    with world.standby.spawn(*sync_words(world.primary, world.standby), "--once") as process:
+    with world.standby.spawn(*sync_words(world, world.primary, world.standby), "--once") as process:
         assert process.stderr
         watchdog = threading.Timer(PATIENCE_S, process.kill)
         watchdog.start()
@@ -92,21 +99,56 @@ def interrupt_sync(world: World) -> None:
 
 
 def check_standby(world: World) -> None:
-    if world.standby.attempt(*sync_words(world.primary, world.standby), "--check").is_success:
+    if world.standby.attempt(*sync_words(world, world.primary, world.standby), "--check").is_success:
         world.claim("a standby that passes the check has all rows", world.standby.rows(NAME) == world.rows)
 
 
 def fail_over(world: World) -> None:
-    """Follows "Lose a site", however far the standby is. Later syncs follow "Come back"."""
-    world.standby.state.unlink(missing_ok=True)
+    """Moves to the standby, however far it is. Later syncs bring the old primary back."""
+    site = world.standby
+    site.state.unlink(missing_ok=True)
+    for _ in range(world.random.choice([1, 2]) if world.has_role else 0):
+        outcome = site.attempt("standby", "promote", "--json")
+        if "--force" in outcome.notes:
+            site.run("standby", "promote", "--force")
+        elif outcome.is_success:
+            role = outcome.documents()[0]["role"]
+            if role["is_whole"] and role["in_step_us"] > world.changed_us:
+                world.claim("a promotion loses only what it names", site.rows_if_there(NAME) == world.rows)
     world.primary, world.standby = world.standby, world.primary
     world.connect()
 
 
+def switch_over(world: World) -> None:
+    """It is run whatever the standby's state, and perhaps twice."""
+    words = ["standby", "switch-over", "--from", f"vicinal://{world.primary.address}"]
+    if world.has_role and world.standby.attempt(*words).is_success:
+        if world.random.random() < 0.5:
+            world.standby.run(*words)
+        world.claim("a switch-over loses nothing", world.standby.rows_if_there(NAME) == world.rows)
+        world.claim("the old primary is demoted", world.primary.role()["is_standby"])
+        world.primary, world.standby = world.standby, world.primary
+        world.connect()
+
+
+def write_to_standby(world: World) -> None:
+    """An application has the wrong address."""
+    if world.has_role and world.standby.role().get("is_standby"):
+        outcome = world.standby.attempt("delete", "-c", NAME, "--filter", "true")
+        world.claim("a standby refuses the writes of others", not outcome.is_success)
+
+
 def start_old_service(world: World) -> None:
     """A reboot starts the sync of the other direction, which still has --overwrite in its command."""
-    insist(world, world.standby, world.primary, "--once", "--overwrite")
-    world.primary.state.unlink()
+    if not world.has_role:
+        insist(world, world.standby, world.primary, "--once", "--overwrite")
+        world.primary.state.unlink()
+    else:
+        was_promoted = bool(world.primary.role())
+        outcome = world.primary.attempt(*sync_words(world, world.standby, world.primary), "--once", "--overwrite")
+        if was_promoted:
+            is_untouched = world.primary.rows(NAME) == world.rows
+            world.claim("no sync writes after a promotion", is_untouched and not outcome.is_success)
     world.connect()
 
 
@@ -119,8 +161,8 @@ def put_back_old_copy(world: World) -> None:
     if site.old_copy.exists():
         site.replace_directory(site.old_copy)
         world.write_off()
-        if site is world.standby:
-            # The manual asks for this after a recovery of the standby.
+        if site is world.standby and not world.has_role:
+            # The file's cursors are ahead of it, so the manual asks for this.
             insist(world, world.primary, site, "--repair")
 
 
@@ -160,10 +202,11 @@ def check_restore(world: World, outcome: Outcome) -> None:
 def erase(world: World) -> None:
     """Lets a secret spread, erases it, removes the places that the answer names, and searches all bytes."""
     site = world.primary
-    # An erasure ends the standby's cursor. It could then not tell the primary's lost writes from deletes.
-    sync(world)
     world.upsert([SECRET_ID])
     secret = world.rows[SECRET_ID]
+    is_copied = world.random.random() < 0.5
+    if is_copied:
+        sync(world)
     if world.random.random() < 0.5:
         site.run("clone", "-c", NAME, "--into", "trial")
     if world.random.random() < 0.5:
@@ -171,7 +214,8 @@ def erase(world: World) -> None:
         site.run("snapshot", "restore", list(world.backups)[-1], "-c", NAME, "--into", "restored")
     world.delete(range(SECRET_ID, SECRET_ID + 1))
     require(bool(site.files_with(secret)), "the search of bytes cannot see a row")
-    scope = world.random.choice([[], ["--key", tenant_of(SECRET_ID)]])
+    key = ["--key", tenant_of(SECRET_ID)]
+    scope = world.random.choice([[], key, [*key, str(SECRET_ID)]])
     named = site.run("erase", "-c", NAME, *scope, "--yes", "--json").documents()[0]
     for name in ("trial", "restored"):
         if f"default/{name}" in named["clones"]:
@@ -181,6 +225,9 @@ def erase(world: World) -> None:
             site.run("snapshot", "delete", snapshot)
             del world.backups[snapshot]
     holders = site.files_with(secret)
+    if is_copied:
+        insist(world, site, world.standby, "--once")
+        holders += world.standby.files_with(secret)
     world.transcript.extend(f"{path} has the erased row" for path in holders)
     world.claim("only the places that an erasure names have the row", not holders)
 
@@ -194,6 +241,8 @@ WEIGHTS: dict[Callable[[World], None], int] = {
     interrupt_sync: 3,
     check_standby: 2,
     fail_over: 2,
+    switch_over: 2,
+    write_to_standby: 1,
     start_old_service: 1,
     restart: 2,
     put_back_old_copy: 2,

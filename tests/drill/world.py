@@ -1,6 +1,7 @@
 """Two sites, an application that writes to one of them, and what it may expect."""
 
 import random
+import time
 from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
@@ -34,6 +35,10 @@ class World:
         self.transcript: list[str] = []
         self.primary = Site(program, folder / "east", self.transcript)
         self.standby = Site(program, folder / "west", self.transcript)
+        # Otherwise the sync keeps its cursors in a file.
+        self.has_role = seed % 3 > 0
+        # The primary's rows have not changed since.
+        self.changed_us = 0
         # What the application's collection must hold on the primary.
         self.rows: Rows = {}
         # The acknowledged texts that neither the application nor a disaster has removed.
@@ -47,7 +52,11 @@ class World:
         """The application makes its collection if that is missing, and works with what it finds."""
         file = self.folder / "declaration.yaml"
         file.write_text(DECLARATION)
-        self.primary.run("apply", "-f", str(file))
+        if not self.primary.attempt("apply", "-f", str(file)).is_success:
+            # Its old directory may be that of a standby.
+            self.primary.run("standby", "promote", "--force")
+            self.primary.run("apply", "-f", str(file))
+        self.changed_us = time.time_ns() // 1000
         self.rows = self.primary.rows(NAME)
 
     def upsert(self, ids: list[int]) -> None:
@@ -65,6 +74,7 @@ class World:
         self.forget(list(ids))
 
     def forget(self, ids: list[int]) -> None:
+        self.changed_us = time.time_ns() // 1000
         self.owed -= {self.rows.pop(row_id) for row_id in ids if row_id in self.rows}
 
     def claim(self, what: str, is_true: bool) -> None:

@@ -85,6 +85,9 @@ def before_call(_: schemathesis.HookContext, case: schemathesis.Case[Any], **__:
         case.path_parameters["collection"] = "spare"
     if last in ("DropCollection", "DropColumn") and body.get("collection") == "filled":
         body["collection"] = "spare"
+    # A standby would refuse all later writes.
+    if last in ("Demote", "Follow"):
+        case.body = body | {"database": "spare"}
     if body.get("name") == "the-fuzzer":
         body["name"] = "other"
     # A profile takes as long as it is asked to.

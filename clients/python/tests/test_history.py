@@ -60,7 +60,11 @@ def test_the_feed_goes_on_from_an_export(db: vicinal.Database, line: vicinal.Col
             assert later.changes[0].rows.to_list() == [{"id": 5}]
 
     asyncio.run(follow())
-    line.erase()
+    line.erase(ids=5)
+    (erased,) = line.changes(page.cursor)
+    assert erased.changes[0].rows.to_list() == [{"id": 5}] and len(erased.erasures) == 1
+    line.clone("without_a_past")
     with pytest.raises(vicinal.OutOfReach) as refusal:
-        next(line.changes(cursors[0]))
+        next(db["without_a_past"].changes(cursors[0]))
     assert refusal.value.earliest_us >= page.changes[0].time_us
+    assert db.standby() == []

@@ -150,6 +150,7 @@ class AsyncDatabase(DatabaseHandle):
     drop = catalogue.drop
     undrop = past.undrop
     history = past.history
+    standby = past.standby
     rename = catalogue.rename
     aliases = catalogue.aliases
     set_alias = catalogue.set_alias

@@ -220,6 +220,7 @@ class Database(DatabaseHandle):
     drop = _blocking(catalogue.drop)
     undrop = _blocking(past.undrop)
     history = _blocking(past.history)
+    standby = _blocking(past.standby)
     rename = _blocking(catalogue.rename)
     aliases = _blocking(catalogue.aliases)
     set_alias = _blocking(catalogue.set_alias)

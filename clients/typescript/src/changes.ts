@@ -31,6 +31,8 @@ export interface ChangePage<R = Row> {
   cursor: string;
   isCaughtUp: boolean;
   addedColumns: string[];
+  /** The times of the erasures since the page before, if any. The deletes of their rows have come. */
+  erasures?: Date[];
 }
 
 export async function* changePages<R>(
@@ -51,7 +53,8 @@ export async function* changePages<R>(
       return { position, time: new Date(time), isDeleted, rows: rows.map(read) } as Change<R>;
     });
     const { is_caught_up: isCaughtUp, added_columns: addedColumns } = page;
-    yield { changes, cursor: page.cursor, isCaughtUp, addedColumns };
+    const erased = page.erasures && { erasures: page.erasures.map((time) => new Date(time)) };
+    yield { changes, cursor: page.cursor, isCaughtUp, addedColumns, ...erased };
     if (isCaughtUp && !follow) return;
     start = { cursor: page.cursor, wait_ms: waitMs };
   }

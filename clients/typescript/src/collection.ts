@@ -390,11 +390,19 @@ export class Collection<R extends object = Row> {
     return this.#channel.call("History/CloneCollection", request, call);
   }
 
-  /** Removes deleted rows and drops for good, or only the `dropped` collections of this name. */
-  erase(options: CallOptions & Keyed & Optional<{ dropped: boolean }> = {}) {
-    const [call, { key, ...rest }] = parted(options);
+  /** Removes deleted rows and drops for good: all, those of some `ids`, or the `dropped` collections. */
+  async erase(
+    options: CallOptions & Keyed & Optional<{ dropped: boolean; ids: Iterable<IdInput<R>> }> = {},
+  ) {
+    const [call, { key, ids, ...rest }] = parted(options);
     const request = { ...rest, collection: this.name, key: constant(key) };
-    return this.#channel.call("History/Erase", request, call);
+    if (ids === undefined) return this.#channel.call("History/Erase", request, call);
+    const values = idList(ids).map(String);
+    const named = { collection: this.name };
+    const { spec } = await this.#channel.call("Collections/DescribeCollection", named, call);
+    const typed =
+      spec?.idType === "ID_TYPE_STRING" ? { strings: { values } } : { ints: { values } };
+    return this.#channel.call("History/Erase", { ...request, ids: typed }, call);
   }
 
   /** Has every replica check its files and graphs. Returns those that have `problems`. */

@@ -153,6 +153,11 @@ export class Database<Usual extends object = Row> {
     return this.call("History/DescribeHistory", { collection }, options);
   }
 
+  /** Returns the server's roles as a standby. There are none if it never was one. */
+  async standby(options: CallOptions = {}): Promise<Answer<"Standby/DescribeStandby">["roles"]> {
+    return (await this.call("Standby/DescribeStandby", {}, options)).roles;
+  }
+
   /** Gives a collection another name. Its aliases follow. With `database` it moves there. */
   async rename(
     name: string,

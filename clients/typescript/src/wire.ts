@@ -194,6 +194,24 @@ export interface Calls {
   "Snapshots/DeleteSnapshot": { request: vicinal_v1_DeleteSnapshotRequest; answer: vicinal_v1_DeleteSnapshotResponse };
   /** Lists the snapshots of a store, oldest first. It needs the right `manage`. */
   "Snapshots/ListSnapshots": { request: vicinal_v1_ListSnapshotsRequest; answer: vicinal_v1_ListSnapshotsResponse };
+  /** Makes a server refuse the writes of clients, and lets a sync replace its rows. It is safe to repeat. It needs the right `manage`. */
+  "Standby/Demote": { request: vicinal_v1_DemoteRequest; answer: vicinal_v1_DemoteResponse };
+  /** Says whether the server is a standby, of whom, and how far it is. It needs the right `read`. */
+  "Standby/DescribeStandby": { request: vicinal_v1_DescribeStandbyRequest; answer: vicinal_v1_DescribeStandbyResponse };
+  /** Gives all users, keys and roles as opaque texts, with the hashes of their secrets. It needs the right `admin` on everything. */
+  "Standby/ExportAccess": { request: vicinal_v1_ExportAccessRequest; answer: vicinal_v1_ExportAccessResponse };
+  /** Makes the caller the owner of a standby. It is ABORTED while another owner has precedence. It needs the right `manage`. */
+  "Standby/Follow": { request: vicinal_v1_FollowRequest; answer: vicinal_v1_FollowResponse };
+  /** Gives the schema, partitions and properties that Milvus' clients have declared, as opaque bytes. It needs the right `read`. */
+  "Standby/GetNotes": { request: vicinal_v1_GetNotesRequest; answer: vicinal_v1_GetNotesResponse };
+  /** Replaces the users, keys and roles of a standby by these. The caller's own user or key stays. It needs the right `admin` on everything. */
+  "Standby/MirrorAccess": { request: vicinal_v1_MirrorAccessRequest; answer: vicinal_v1_MirrorAccessResponse };
+  /** Makes a standby take the writes of clients, and none of a sync. It is safe to repeat. It needs the right `manage`. */
+  "Standby/Promote": { request: vicinal_v1_PromoteRequest; answer: vicinal_v1_PromoteResponse };
+  /** Stores how far the owner is. It is ABORTED if the standby has another owner. It needs the right `manage`. */
+  "Standby/ReportProgress": { request: vicinal_v1_ReportProgressRequest; answer: vicinal_v1_ReportProgressResponse };
+  /** Gives them to a copy. It needs the right `manage`. */
+  "Standby/SetNotes": { request: vicinal_v1_SetNotesRequest; answer: vicinal_v1_SetNotesResponse };
   /** Makes the store this cluster's, and ends a conflict with a copy of it. Sweeps then remove all packs that this cluster does not name, also those of the other cluster. It needs the right `admin` on everything. */
   "Store/ClaimStore": { request: vicinal_v1_ClaimStoreRequest; answer: vicinal_v1_ClaimStoreResponse };
   /** Reads packs from the store, past the caches, and reports those that are damaged or missing. It needs the right `manage`. */
@@ -310,6 +328,8 @@ export type ChangesResponse = {
   changes: Array<ChangedRows>;
   /** Where the next page begins. */
   cursor: string;
+  /** The times of the erasures since the cursor. The deletes of their rows have come. */
+  erasures?: Array<string> | undefined;
   /** Whether every write has come that was acknowledged before this request. */
   is_caught_up: boolean;
   /** The type of `id` and of each column of the collection. */
@@ -1462,6 +1482,8 @@ export type plain_DescribeCollectionResponse = {
   embeddings: Array<plain_EmbeddedColumn>;
   /** Every sealed segment has the index that it should have, and nothing waits to be sealed. */
   fully_indexed: boolean;
+  /** Set if the disk of the node that answers is so full that it keeps only so many bytes of past. A larger delete, update or drop may be final. */
+  history_room_bytes?: number | undefined;
   /** Repeats each IndexSpec.dimensions of `spec` that is above 0. */
   index_dimensions: Array<plain_IndexDimensions>;
   /** Bytes of the log that the collection's shards still need. */
@@ -2407,8 +2429,12 @@ export type vicinal_v1_ChangesResponse = {
   cursor?: string | undefined;
   /** The declaration that the rows have, as the first message of an export gives it. It comes on the first page of a feed without a cursor, and whenever the columns have changed since the cursor. */
   declaration?: vicinal_v1_ExportResponse | undefined;
+  /** The erasures since the cursor. They come on a page that has caught up, after the deletes of their rows. */
+  erasures?: Array<vicinal_v1_Erasure> | undefined;
   /** Whether the cursor is behind every write that was acknowledged before this call. */
   isCaughtUp?: boolean | undefined;
+  /** It changes with the answer of `Standby.GetNotes`. 0 if there never were any. */
+  notesVersion?: string | undefined;
   /** The server's time when it began to read this page. */
   timeUs?: string | undefined;
 };
@@ -2733,6 +2759,8 @@ export type vicinal_v1_DatabaseSummary = {
   /** A database that is made again gets another number. */
   databaseId?: number | undefined;
   name?: string | undefined;
+  /** It changes with the answer of `Standby.GetNotes`. 0 if there never were any. */
+  notesVersion?: string | undefined;
 };
 
 export type vicinal_v1_DeleteRequest = {
@@ -2778,6 +2806,23 @@ export type vicinal_v1_DeletedRows = {
   keys?: vicinal_v1_ColumnValues | undefined;
 };
 
+export type vicinal_v1_DemoteRequest = {
+  /** Default: all databases. */
+  database?: string | undefined;
+  /** The last step before that one is promoted. It is ABORTED unless the demotion with this token still stands. */
+  handsOver?: boolean | undefined;
+  /** In a switch-over: the id of the cluster that takes over. It is ABORTED on a standby that has another, or none. */
+  successorId?: string | undefined;
+  /** A random number, for a Promote that takes only this demotion back. */
+  token?: string | undefined;
+};
+
+export type vicinal_v1_DemoteResponse = {
+  role?: vicinal_v1_StandbyRole | undefined;
+  /** Why a write of a client may still be on its way. Empty if none is. */
+  warnings?: Array<string> | undefined;
+};
+
 export type vicinal_v1_DescribeCollectionRequest = {
   /** Name or alias. */
   collection?: string | undefined;
@@ -2795,6 +2840,8 @@ export type vicinal_v1_DescribeCollectionResponse = {
   embeddings?: Array<vicinal_v1_EmbeddedColumn> | undefined;
   /** Every sealed segment has the index that it should have, and nothing waits to be sealed. */
   fullyIndexed?: boolean | undefined;
+  /** Set if the disk of the node that answers is so full that it keeps only so many bytes of past. A larger delete, update or drop may be final. */
+  historyRoomBytes?: string | undefined;
   /** Repeats each IndexSpec.dimensions of `spec` that is above 0. */
   indexDimensions?: Array<vicinal_v1_IndexDimensions> | undefined;
   /** Bytes of the log that the collection's shards still need. */
@@ -2836,6 +2883,21 @@ export type vicinal_v1_DescribeHistoryResponse = {
   warnings?: Array<string> | undefined;
 };
 
+export type vicinal_v1_DescribeStandbyRequest = { [key: string]: never };
+
+export type vicinal_v1_DescribeStandbyResponse = {
+  /** For an admin: a number that changes with the users, keys and roles. */
+  accessVersion?: string | undefined;
+  /** The last collections that were dropped and erased. A sync erases their copies. */
+  erasedCollections?: Array<vicinal_v1_ErasedCollection> | undefined;
+  /** Whether the feature level in force has roles. */
+  isSupported?: boolean | undefined;
+  /** Dropped collections in which rows were erased before. Their feeds can no longer tell of that. */
+  lastErasures?: Array<vicinal_v1_LastErasure> | undefined;
+  /** Empty if the server never was a standby. */
+  roles?: Array<vicinal_v1_StandbyRole> | undefined;
+};
+
 /** Which values come first. - `DIRECTION_ASCENDING`: Smallest first. - `DIRECTION_DESCENDING`: Largest first. */
 export type vicinal_v1_Direction = "DIRECTION_UNSPECIFIED" | "DIRECTION_ASCENDING" | "DIRECTION_DESCENDING";
 
@@ -2858,7 +2920,10 @@ export type vicinal_v1_DrainRequest = {
   undo?: boolean | undefined;
 };
 
-export type vicinal_v1_DrainResponse = { [key: string]: never };
+export type vicinal_v1_DrainResponse = {
+  /** The drops that would be lost with the node, each with the command that brings it back. */
+  warnings?: Array<string> | undefined;
+};
 
 export type vicinal_v1_DropAliasRequest = {
   alias?: string | undefined;
@@ -3016,8 +3081,12 @@ export type vicinal_v1_EraseRequest = {
   database?: string | undefined;
   /** Erase only the dropped collections of that name, even if none is kept any more. */
   dropped?: boolean | undefined;
+  /** Only the deleted and replaced versions of these rows have to go. At most 1,000. With a shard key, they need `key`. It needs feature level 18. A release without the service Standby ignores it, and erases more. */
+  ids?: vicinal_v1_Ids | undefined;
   /** With a shard key: only the deleted rows of this tenant have to go. */
   key?: vicinal_v1_Value | undefined;
+  /** In place of `key` and `ids`: repeats an erasure that a feed has told of. It may name 1,000 tenants and rows. */
+  repeat?: vicinal_v1_Erasure | undefined;
 };
 
 export type vicinal_v1_EraseResponse = {
@@ -3033,6 +3102,20 @@ export type vicinal_v1_EraseResponse = {
   snapshots?: Array<string> | undefined;
   /** What these lists may lack, and why. */
   warnings?: Array<string> | undefined;
+};
+
+/** A server that has lost writes gives numbers again, so the name must fit too. */
+export type vicinal_v1_ErasedCollection = {
+  collectionId?: number | undefined;
+  /** The low 16 bits of the XXH3 of the first 100 bytes of its name. They are too few to tell the name. */
+  nameCheck?: number | undefined;
+};
+
+/** An erasure of deleted rows. It names tenants and rows only by hashes. If it names none, it may be about any. */
+export type vicinal_v1_Erasure = {
+  rowHashes?: Array<string> | undefined;
+  tenantHashes?: Array<string> | undefined;
+  timeUs?: string | undefined;
 };
 
 /** Rows and vectors. The rows need not pass any filter of the search. */
@@ -3101,6 +3184,12 @@ export type vicinal_v1_ExplainResponse = {
   threads?: number | undefined;
   /** The vector column. */
   vectorColumn?: string | undefined;
+};
+
+export type vicinal_v1_ExportAccessRequest = { [key: string]: never };
+
+export type vicinal_v1_ExportAccessResponse = {
+  records?: Array<string> | undefined;
 };
 
 export type vicinal_v1_ExportRequest = {
@@ -3314,6 +3403,33 @@ export type vicinal_v1_FlushResponse = {
   sealedSegments?: string | undefined;
 };
 
+export type vicinal_v1_FollowRequest = {
+  /** Default: all databases. */
+  database?: string | undefined;
+  /** Whether it will copy users, keys and roles. That needs the right admin. */
+  hasAccess?: boolean | undefined;
+  /** Whether it is a switch-over, which has precedence over a sync. */
+  isSwitching?: boolean | undefined;
+  /** The caller's process id. The server adds its address. */
+  processId?: number | undefined;
+  /** It counts only if the server has no such role yet. */
+  progress?: vicinal_v1_StandbyProgress | undefined;
+  /** Its addresses. */
+  source?: string | undefined;
+  /** The id of the primary's cluster. */
+  sourceId?: string | undefined;
+  /** A random number above 0. */
+  token?: string | undefined;
+  /** Whether any owner has precedence that has reported in the last 15 seconds. */
+  waits?: boolean | undefined;
+};
+
+export type vicinal_v1_FollowResponse = {
+  /** The reports that it has stored so far. */
+  reports?: string | undefined;
+  role?: vicinal_v1_StandbyRole | undefined;
+};
+
 /** Scores the rows of its inputs by a number in the language of filters. Higher is nearer. */
 export type vicinal_v1_Formula = {
   /** It may read columns, `score`, which is that of the first input, and the stages below it that have a `name`. A stage that did not hand the row up gives null. Rows with a null result come last, with the lowest float as their score. */
@@ -3341,6 +3457,18 @@ export type vicinal_v1_Gain = {
   of?: string | undefined;
   /** `us` or `bytes`. */
   unit?: string | undefined;
+};
+
+export type vicinal_v1_GetNotesRequest = {
+  /** Name or alias. Default: the notes of the database. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+};
+
+export type vicinal_v1_GetNotesResponse = {
+  /** Empty if there are none. */
+  notes?: string | undefined;
 };
 
 export type vicinal_v1_GetRequest = {
@@ -3677,6 +3805,12 @@ export type vicinal_v1_KeyLimits = {
   requestsPerS?: number | undefined;
 };
 
+/** The last erasure in a collection. */
+export type vicinal_v1_LastErasure = {
+  collectionId?: number | undefined;
+  timeUs?: string | undefined;
+};
+
 /** What a cache or the store has done. */
 export type vicinal_v1_LevelWork = {
   /** Bytes that it gave. */
@@ -3858,6 +3992,23 @@ export type vicinal_v1_MemoryStats = {
 
 /** How two vectors are compared. Scores in responses are values of this metric. - `METRIC_UNSPECIFIED`: Refused in a schema: a metric must be chosen. - `METRIC_L2`: Squared Euclidean distance. Lower is nearer. - `METRIC_INNER_PRODUCT`: Inner product. Higher is nearer. - `METRIC_COSINE`: Cosine of the angle, -1 to 1. Higher is nearer. Zero vectors are refused. - `METRIC_HAMMING`: Number of differing bits; binary vectors only. Lower is nearer. - `METRIC_JACCARD`: Differing bits divided by the bits set in either vector, 0 to 1; binary vectors only. Lower is nearer. */
 export type vicinal_v1_Metric = "METRIC_UNSPECIFIED" | "METRIC_L2" | "METRIC_INNER_PRODUCT" | "METRIC_COSINE" | "METRIC_HAMMING" | "METRIC_JACCARD";
+
+export type vicinal_v1_MirrorAccessRequest = {
+  /** Only compare. */
+  dryRun?: boolean | undefined;
+  /** From ExportAccess. */
+  records?: Array<string> | undefined;
+};
+
+/** It names records as `user/NAME`, `key/NAME`, `role/NAME` or `note/TOPIC`. */
+export type vicinal_v1_MirrorAccessResponse = {
+  /** Those of the primary that would have replaced the caller's own. */
+  leftOut?: Array<string> | undefined;
+  /** Those that the primary lacks. */
+  removed?: Array<string> | undefined;
+  /** Those that were added or replaced. */
+  written?: Array<string> | undefined;
+};
 
 /** A model in the configuration of the node that answers. */
 export type vicinal_v1_Model = {
@@ -4117,6 +4268,21 @@ export type vicinal_v1_ProfileSummary = {
   total?: string | undefined;
 };
 
+export type vicinal_v1_PromoteRequest = {
+  /** Default: the role of all databases. */
+  database?: string | undefined;
+  /** Also if some copies are not whole, or it has handed over to another. */
+  force?: boolean | undefined;
+  /** If set: only while this is the token of the last Follow or Demote. */
+  token?: string | undefined;
+};
+
+export type vicinal_v1_PromoteResponse = {
+  role?: vicinal_v1_StandbyRole | undefined;
+  /** Why a write of the sync may still be on its way. Empty if none is. */
+  warnings?: Array<string> | undefined;
+};
+
 /** A stage of a search, with the stages that feed it. A tree has at most 16 stages and 4 levels. Ties go to the lower id. */
 export type vicinal_v1_Query = {
   /** Rows that the stage hands up, at most 16,384. Default: 100, or k if that is more. The top stage hands up as many as the request needs, and its depth is the default for the others. */
@@ -4210,7 +4376,10 @@ export type vicinal_v1_RemoveRequest = {
   nodeId?: string | undefined;
 };
 
-export type vicinal_v1_RemoveResponse = { [key: string]: never };
+export type vicinal_v1_RemoveResponse = {
+  /** The drops that were lost with the node. */
+  warnings?: Array<string> | undefined;
+};
 
 export type vicinal_v1_RenameCollectionRequest = {
   /** The collection's name. Aliases are refused here. */
@@ -4252,6 +4421,20 @@ export type vicinal_v1_ReplicaStatus = {
 
 /** When a write is acknowledged. - `REPLICATION_QUORUM`: When most voters have it on their disks. - `REPLICATION_SYNC`: When all voters have it on their disks, or most of them after `sync_wait_ms`. - `REPLICATION_ASYNC`: When the leader has it on its disk. It is lost if the leader fails before most voters have it. */
 export type vicinal_v1_Replication = "REPLICATION_UNSPECIFIED" | "REPLICATION_QUORUM" | "REPLICATION_SYNC" | "REPLICATION_ASYNC";
+
+export type vicinal_v1_ReportProgressRequest = {
+  /** As in Follow. */
+  database?: string | undefined;
+  /** Whether the owner stops. */
+  isLast?: boolean | undefined;
+  progress?: vicinal_v1_StandbyProgress | undefined;
+  /** The number from Follow, plus the reports that were acknowledged since. A standby with fewer answers ABORTED. */
+  reports?: string | undefined;
+  /** As in Follow. */
+  token?: string | undefined;
+};
+
+export type vicinal_v1_ReportProgressResponse = { [key: string]: never };
 
 export type vicinal_v1_RequestInFlight = {
   /** The last phase that it has ended. */
@@ -4875,6 +5058,17 @@ export type vicinal_v1_SetAliasResponse = {
   previous?: string | undefined;
 };
 
+export type vicinal_v1_SetNotesRequest = {
+  /** Name or alias. Default: the notes of the database. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+  /** From GetNotes. */
+  notes?: string | undefined;
+};
+
+export type vicinal_v1_SetNotesResponse = { [key: string]: never };
+
 /** The rows of a collection in one range of slots. The hash of an id, or of a shard key, gives one of 16,384 slots. */
 export type vicinal_v1_ShardDescription = {
   /** Bytes of segment and index files. */
@@ -5182,6 +5376,72 @@ export type vicinal_v1_StageWay = {
   predictedUs?: number | undefined;
   /** `MAXSCORE`, `ALL_LISTS`, `SURVIVORS` or `PRUNED`; for dense vectors, a PlanWay without its prefix. */
   way?: string | undefined;
+};
+
+/** The copy of one collection. */
+export type vicinal_v1_StandbyCopy = {
+  /** The number of the copy. */
+  collectionId?: number | undefined;
+  /** The copy has all changes up to here. Empty while all rows are compared. */
+  cursor?: string | undefined;
+  /** Whether it has caught up once. */
+  hasCaughtUp?: boolean | undefined;
+  /** It has every write before this time. */
+  inStepUs?: string | undefined;
+  /** The original, as `database/name`. Empty if it was dropped. */
+  name?: string | undefined;
+  /** Whether an erasure of the primary is not done in it. */
+  owesErasure?: boolean | undefined;
+  /** The number of the original. */
+  sourceId?: number | undefined;
+};
+
+/** How far a standby is, by the clock of its sync. */
+export type vicinal_v1_StandbyProgress = {
+  copies?: Array<vicinal_v1_StandbyCopy> | undefined;
+  /** What the sync cannot do now. */
+  failures?: Array<string> | undefined;
+  /** When the primary's collections were last listed. */
+  listedUs?: string | undefined;
+  /** What the primary has, and of which there is no copy. */
+  missing?: Array<string> | undefined;
+};
+
+/** Without the right manage on all that it covers, it lacks addresses, names and `progress`. */
+export type vicinal_v1_StandbyRole = {
+  /** Empty if it covers all databases. */
+  database?: string | undefined;
+  /** Whether users, keys and roles are copied too. */
+  hasAccess?: boolean | undefined;
+  /** The whole copies have every write that was acknowledged before this time. 0 if it is not known. */
+  inStepUs?: string | undefined;
+  /** Whether that one has got all its writes, and may have been promoted. */
+  isHandedOver?: boolean | undefined;
+  /** Whether every collection of the primary has a whole copy. */
+  isWhole?: boolean | undefined;
+  /** The collections that follow no original, as `database/name`. It leaves out those made after a promotion. */
+  kept?: Array<string> | undefined;
+  /** The time from then until now, or until the promotion. */
+  lagUs?: string | undefined;
+  /** The process that may write it. */
+  owner?: string | undefined;
+  /** What has none. */
+  partial?: Array<string> | undefined;
+  progress?: vicinal_v1_StandbyProgress | undefined;
+  /** When it became a primary. 0 while it is a standby. */
+  promotedUs?: string | undefined;
+  /** The time of that one's last report. 0 if it has said that it stops. */
+  reportedUs?: string | undefined;
+  /** The primary's addresses, as the sync has them. */
+  source?: string | undefined;
+  /** The id of the primary's cluster. Empty from a demotion until a sync begins. */
+  sourceId?: string | undefined;
+  /** If a switch-over has demoted it: the id of the cluster that takes over. */
+  successorId?: string | undefined;
+  /** The copies that may have rows which the primary has erased. */
+  unerased?: Array<string> | undefined;
+  /** Whether it began by a demotion. */
+  wasDemoted?: boolean | undefined;
 };
 
 export type vicinal_v1_StartTrialRequest = {
@@ -5494,6 +5754,8 @@ export type vicinal_v1_UndoResponse = {
   restored?: string | undefined;
   /** Rows that were left alone, because another write has changed them since. */
   skipped?: string | undefined;
+  /** What it has left out, such as rows that were erased. */
+  warnings?: Array<string> | undefined;
 };
 
 /** Fields that are left out stay as they are. */

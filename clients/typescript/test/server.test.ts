@@ -402,3 +402,15 @@ test("changes of one row at the same time are all kept", async () => {
   assert.equal((await items.get(0)).rows[0]?.price, 8);
   assert.equal(await items.modify(77, () => ({ price: 1 })), false);
 });
+
+test("the feed tells of the erasure of a row, and the server is no standby", async () => {
+  const { db, items } = await shop();
+  await items.delete([0, 1]);
+  await items.erase({ ids: [0] });
+  const times: Date[] = [];
+  for await (const page of items.changes({ since: { agoMs: 600_000 } })) {
+    times.push(...(page.erasures ?? []));
+  }
+  assert.equal(times.length, 1);
+  assert.deepEqual(await db.standby(), []);
+});

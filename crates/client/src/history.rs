@@ -151,6 +151,9 @@ impl Collection {
         ids: impl Into<Ids>,
         key: Option<KeyValue>,
     ) -> Result<proto::EraseResponse> {
+        // A release that lacks this call would ignore the ids, and erase all deleted rows.
+        let send = |link: Link, request| link.standby().describe_standby(request);
+        self.client().call(proto::DescribeStandbyRequest {}, send).await?;
         let key = key.map(|key| convert::key(&key.0));
         let ids = Some(convert::ids(ids.into()));
         self.erase_by(proto::EraseRequest { key, ids, ..Default::default() }).await

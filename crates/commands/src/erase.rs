@@ -106,6 +106,9 @@ pub(crate) fn print(erased: &EraseResponse, form: Form) -> Result<(), Failure> {
     for (kind, names) in [("snapshot", snapshots), ("collection", clones)] {
         names.iter().for_each(|it| output::note(format!("{kind} `{it}` may still have the rows")));
     }
+    if !clones.is_empty() {
+        output::note("if such a collection is dropped, erase it with --dropped");
+    }
     warnings.iter().for_each(|text| output::note(format_args!("warning: {text}")));
     Ok(())
 }

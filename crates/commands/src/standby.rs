@@ -37,7 +37,7 @@ pub enum Command {
     /// Let a standby take writes, since its primary is lost. No sync can write it afterwards.
     #[command(after_help = EXAMPLES)]
     Promote {
-        /// Also if some copies are not whole.
+        /// Also if some copies are not whole, or a switch-over has handed its work to the other site.
         #[arg(long)]
         force: bool,
         /// Do not ask for confirmation.
@@ -200,8 +200,7 @@ async fn demote(flags: &Flags, asks: bool) -> Result<(), Failure> {
 fn print_switched(switched: &Switched, flags: &Flags) -> Result<(), Failure> {
     let Switched { role, paused } = switched;
     let paused_s = paused.map(|time| time.as_secs_f64());
-    // An earlier promotion may have been one without a switch-over.
-    let warnings = if paused.is_some() { shown::differences(role) } else { shown::losses(role) };
+    let warnings = shown::differences(role);
     if flags.json {
         return output::json(
             &json!({ "role": role_json(role), "paused_s": paused_s, "warnings": warnings }),
@@ -210,14 +209,15 @@ fn print_switched(switched: &Switched, flags: &Flags) -> Result<(), Failure> {
     let address = &flags.connection.address;
     output::line(match paused_s {
         Some(seconds) => format!(
-            "switched in {seconds:.1} s: {address} has every acknowledged write, and takes new ones"
+            "switched in {seconds:.1} s: {address} has all writes of the primary, and takes new ones"
         ),
         None => format!("{address} was already promoted at {}", shown::time(role.promoted_us)),
     })?;
     warnings.into_iter().for_each(output::note);
     output::note(format_args!(
-        "{} refuses writes; point the clients at {address}, and run `vicinal sync --standby` the other way round",
-        role.source
+        "{} refuses writes; point the clients at {address}, and run `vicinal sync --standby{}` the other way round",
+        role.source,
+        if role.has_access { " --access" } else { "" }
     ));
     Ok(())
 }

@@ -72,8 +72,10 @@ pub struct Args {
     standby: bool,
 
     /// Also replace the standby's users, keys and roles by the primary's. Both keys must be an admin's.
-    #[arg(long, requires = "standby", conflicts_with = "database")]
-    access: bool,
+    /// The standby remembers this until --access=false.
+    #[arg(long, requires = "standby", conflicts_with = "database", value_name = "BOOL")]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    access: Option<bool>,
 
     /// End when the copy has caught up, or at the first failure.
     #[arg(long)]
@@ -141,7 +143,9 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         waits: !args.ends(),
     };
     if args.check {
-        return block_on(async { comparison::check(&reach.connect().await?, args.access).await });
+        return block_on(async {
+            comparison::check(&reach.connect().await?, args.access == Some(true)).await
+        });
     }
     let state = Arc::new(args.state.as_deref().map(State::open).transpose()?.unwrap_or_default());
     let count = block_on(follow(args, &reach, &state))?;
@@ -159,8 +163,8 @@ async fn follow(
     let copy = async {
         let sites = reach.connect().await?;
         state.bind(&sites)?;
-        let options = args.options();
-        owning::check_roles(&sites, state, &options).await?;
+        let mut options = args.options();
+        owning::prepare(&sites, state, &mut options, args.access).await?;
         let sites =
             &*connected.insert(Arc::new(if args.standby { sites.with_role() } else { sites }));
         count = Some(owning::follow(sites, state, options).await?);
@@ -191,7 +195,7 @@ impl Args {
             repairs: self.repair,
             overwrites: self.overwrite,
             has_role: self.standby,
-            has_access: self.access,
+            has_access: self.access == Some(true),
             snapshot: self.snapshot.clone(),
             store: self.store.clone().unwrap_or_default(),
         }

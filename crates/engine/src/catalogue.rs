@@ -36,8 +36,8 @@ pub(crate) use state::{
     Rename, RenewalStep, ReplicaEntry, Restored, STANDBY, ShardChange, SplitStep, State,
 };
 pub use state::{
-    ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy, StandbyProgress,
-    StandbyStep,
+    ErasedDrop, ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy,
+    StandbyProgress, StandbyStep,
 };
 
 use crate::options::EngineOptions;

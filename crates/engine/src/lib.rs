@@ -83,7 +83,7 @@ pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialStat
 pub use admissions::Admitted;
 pub use branches::SnapshotNotice;
 pub use catalogue::{
-    AccessRecords, ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy,
+    AccessRecords, ErasedDrop, ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy,
     StandbyProgress, StandbyStep, TextChange,
 };
 pub use engine::{Engine, EngineThread};

@@ -75,6 +75,14 @@ export const flows = {
     await visit.click("Show all");
   },
 
+  async "the overview names the role of a standby"(visit, server) {
+    const role = { database: "mirror", token: "9" };
+    await server.call("Standby.Follow", { ...role, sourceId: "ab", source: "primary:7878", progress: { listedUs: `${Date.now() * 1000}` } });
+    await visit.open("overview");
+    await visit.sees("Its copies are whole, with a lag of");
+    await server.call("Standby.Promote", role);
+  },
+
   async "history takes back a delete and a drop, and erases"(visit, server) {
     await server.ask("slip", { vectors: [{ name: "vector", dimension: 1, metric: "l2" }] }, "PUT");
     await server.ask("slip/insert", { rows: [1, 2, 3].map((id) => ({ id, vector: [id] })) });

@@ -2,7 +2,7 @@
 
 import base64
 from collections.abc import AsyncGenerator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from .._data.encoding import key_message
 from .._data.rows import Rows
@@ -36,6 +36,8 @@ class ChangePage:
     spec: Message | None
     """The declaration, when a feed begins without a cursor and when the columns have changed."""
     added_columns: list[str]
+    erasures: list[Message] = field(default_factory=list[Message])
+    """Those since the page before, each with its `time_us`. The deletes of their rows have come."""
 
 
 async def changes(
@@ -73,7 +75,8 @@ async def changes(
         spec = page["declaration"]["spec"] if page.get("declaration") else None
         schema = Schema(spec) if spec else schema
         found, text = [_change(of, schema) for of in page["changes"]], cursor_text(page["cursor"])
-        yield ChangePage(found, text, page["is_caught_up"], spec, page["added_columns"])
+        erasures = page.get("erasures", [])
+        yield ChangePage(found, text, page["is_caught_up"], spec, page["added_columns"], erasures)
         if page["is_caught_up"] and not follow:
             return
         request = {"cursor": page["cursor"], "wait_ms": wait_ms}

@@ -4,8 +4,9 @@ import re
 from collections.abc import Sequence
 from datetime import timedelta
 
-from .._data.encoding import key_message
-from .._data.values import filter_message, to_microseconds
+from .._data.encoding import checked_ids, ids_message, key_message
+from .._data.frames import column_values
+from .._data.values import filter_message, is_many, to_microseconds
 from .._warning import warn
 from ..errors import InvalidArgument
 from ..types import Count, Key, Message, Moment, Parameters, Written
@@ -18,6 +19,11 @@ _UNITS_S = {"s": 1, "m": 60, "h": 3_600, "d": 86_400}
 async def history(self: DatabaseHandle, name: str = "") -> Message:
     """Returns the `drops`, and the `collections` with their reach and their large `writes`."""
     return dict(await Remote(channel_of(self), name).call("History/DescribeHistory", {}))
+
+
+async def standby(self: DatabaseHandle) -> list[Message]:
+    """Returns the server's roles as a standby, with `source`, `is_whole`, `lag_us` and `promoted_us`."""
+    return list((await channel_of(self).call("Standby/DescribeStandby", {}))["roles"])
 
 
 async def undo(
@@ -64,13 +70,22 @@ async def undrop(
 
 
 async def erase(
-    self: CollectionHandle, *, key: Key | None = None, dropped: bool = False
+    self: CollectionHandle, *, key: Key | None = None, ids: object = None, dropped: bool = False
 ) -> Message:
     """Removes deleted rows and drops for good. Returns the `snapshots` and `clones` that may have them.
 
-    key: only this tenant's rows have to go. dropped: only the dropped collections of this name.
+    key: only this tenant's rows have to go. ids: only these rows.
+    dropped: only the dropped collections of this name.
     """
-    return await _call(remote_of(self), "Erase", {"dropped": dropped}, key)
+    remote = remote_of(self)
+    request: Message = {"dropped": dropped}
+    if ids is not None:
+        # A release that lacks this call would ignore the ids, and erase all deleted rows.
+        await remote.channel.call("Standby/DescribeStandby", {})
+        schema = await remote.fresh_schema()
+        given = column_values("ids", ids if is_many(ids) else [ids])
+        request["ids"] = ids_message(checked_ids(given, schema), schema)
+    return await _call(remote, "Erase", request, key)
 
 
 async def verify(self: CollectionHandle) -> list[Message]:

@@ -88,9 +88,15 @@ pub(super) fn differences(role: &StandbyRole) -> Vec<String> {
     let failures = role.progress.iter().flat_map(|progress| &progress.failures);
     let mut all =
         Vec::from_iter(failures.map(|failure| format!("the sync's last failure: {failure}")));
-    all.extend(
-        role.kept.iter().map(|name| format!("dropped on the primary, and still here: {name}")),
-    );
+    all.extend(role.kept.iter().map(|name| format!("only here, and not on the primary: {name}")));
+    all.extend(role.unerased.iter().map(|name| {
+        let advice = if role.kept.contains(name) {
+            "drop it with --erase"
+        } else {
+            "after a promotion, run `vicinal erase` on it"
+        };
+        format!("may have rows that the primary has erased: {name}; {advice}")
+    }));
     all.extend((!role.has_access).then(|| "not copied: users, keys and roles".to_owned()));
     all
 }
@@ -107,6 +113,7 @@ pub(crate) fn role_json(role: &StandbyRole) -> serde_json::Value {
         "source": text(&role.source), "source_id": text(&role.source_id),
         "owner": text(&role.owner), "reported_us": moment(role.reported_us),
         "is_whole": role.is_whole, "partial": role.partial, "kept": role.kept,
+        "unerased": role.unerased,
         "in_step_us": moment(role.in_step_us),
         "lag_s": moment(role.in_step_us).map(|_| role.lag_us as f64 / 1e6),
         "has_access": role.has_access, "copies": Vec::from_iter(copies),

@@ -29,6 +29,12 @@ pub(super) async fn mend(sites: &Sites, route: &Route, gap: Gap) -> Result<Optio
     let Route { id, original: place, copy } = route;
     let writer = Writer::new(&sites.standby, copy).await?;
     let mut digests = Digests::of(sites.standby.export(copy).await?, &writer).await?;
+    let mut keeper = Keeper::new(&sites.standby, copy, &digests.all, gap);
+    if matches!(gap, Gap::Unknown) && !digests.all.is_empty() {
+        // The clone must not mix the rows of two histories, so it comes before the first write.
+        let lost = digests.lacking_in(sites.primary.export(place).await?, &writer).await?;
+        keeper.before_losing(lost).await?;
+    }
     let mut export = sites.primary.export(place).await?;
     if !sites.primary.has(place, *id).await? {
         return Ok(None);
@@ -36,7 +42,6 @@ pub(super) async fn mend(sites: &Sites, route: &Route, gap: Gap) -> Result<Optio
     let (cursor, mut written, mut deleted) = (export.cursor()?, 0, 0);
     let all = output::count(export.row_count());
     output::note(format_args!("{place}: reading all {all} rows"));
-    let mut keeper = Keeper::new(&sites.standby, copy, &digests.all, gap);
     while let Some(rows) = export.next_page().await? {
         let new = places(&rows, |row| {
             digests.all.is_empty() || !digests.mark(digest(&writer, &rows, row))
@@ -111,8 +116,9 @@ pub(super) async fn check(sites: &Sites, has_access: bool) -> Result<(), Failure
         output::note("not compared: the collections that the primary's key may not read");
     }
     let places = if count == 1 { "place" } else { "places" };
-    let differs =
-        format!("the standby differs in {count} {places}; let it catch up, or use --repair");
+    let differs = format!(
+        "the standby differs in {count} {places}; let it catch up, or run `vicinal verify -c NAME` on the primary and then use --repair"
+    );
     if count == 0 { Ok(()) } else { Err(Failure::new(differs)) }
 }
 
@@ -231,6 +237,16 @@ impl Digests {
         }
         tokio::task::block_in_place(|| all.sort_unstable());
         Ok(Self { is_matched: vec![false; all.len()], all })
+    }
+
+    /// Counts the rows that an export lacks, and leaves none marked.
+    async fn lacking_in(&mut self, mut export: Export, writer: &Writer) -> Result<usize> {
+        let mut equal = 0;
+        while let Some(rows) = export.next_page().await? {
+            equal += (0..rows.len()).filter(|row| self.mark(digest(writer, &rows, *row))).count();
+        }
+        self.is_matched.fill(false);
+        Ok(self.all.len() - equal)
     }
 
     /// Whether the copy has another row of this name.

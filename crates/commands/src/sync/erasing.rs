@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::task::JoinSet;
 use vicinal_client::Result;
-use vicinal_client::proto::{EraseResponse, Erasure};
+use vicinal_client::proto::{EraseResponse, ErasedCollection, Erasure};
 use vicinal_terminal::output;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The tenants and rows that a server takes in one erasure.
 const HASHES_MAX: usize = 1_000;
@@ -57,6 +58,16 @@ impl Erasing {
         }
         Ok(self.due.is_empty())
     }
+}
+
+/// Whether a copy has the name of an erased collection, or was put aside from that.
+pub(super) fn is_copy_of(place: &Place, erased: &ErasedCollection) -> bool {
+    let earlier =
+        [".kept-", ".partial-"].into_iter().filter_map(|mark| place.name.rsplit_once(mark));
+    let mut names = earlier.map(|(name, _)| name).chain([place.name.as_str()]);
+    names.any(|name| {
+        xxh3_64(format!("{name:.100}").as_bytes()) & 0xffff == u64::from(erased.name_check)
+    })
 }
 
 /// Removes a copy for good. It is dropped last, so that the next run finds it if this one is cut off.

@@ -22,7 +22,7 @@ const GATHERING: Duration = Duration::from_millis(50);
 const DECLARATION_PAUSE: Duration = Duration::from_secs(5);
 
 /// A write may bear a time so long before the last page that lacks it.
-const CLOCKS_APART_US: u64 = 1_000_000;
+pub(super) const CLOCKS_APART_US: u64 = 1_000_000;
 
 pub(super) struct Follower {
     pub(super) sites: Arc<Sites>,
@@ -101,7 +101,8 @@ impl Follower {
                 beside::copy_notes(&self.sites, place, place).await?;
             }
             writer.apply(page.changes).await?;
-            // Until then the cursor stays, so that the next run hears of the erasures again.
+            self.copy(|copy| copy.owes_erasure |= !page.erasures.is_empty());
+            // The cursor stays until they are done, so that the next run hears of them again.
             if erasing.add(page.erasures).await? {
                 self.advance(&page.cursor, page.is_caught_up.then_some(seen_us));
             }
@@ -121,7 +122,10 @@ impl Follower {
         match feed.next_page().await {
             Err(failure) if failure.earliest_us.is_some() => {
                 if self.sites.primary.has(place, self.route.id).await? {
-                    output::note(format_args!("{place}: all rows are compared: {failure}"));
+                    // The server's advice is for other readers.
+                    let said = failure.to_string();
+                    let cause = said.split("; export").next().unwrap_or_default();
+                    output::note(format_args!("{place}: all rows are compared: {cause}"));
                     self.lose_cursor(failure.earliest_us.unwrap_or_default());
                 }
                 Ok(None)
@@ -135,6 +139,7 @@ impl Follower {
         self.copy(|copy| {
             copy.cursor = Some(cursor.to_string());
             copy.is_whole |= in_step_us.is_some();
+            copy.owes_erasure &= in_step_us.is_none();
             copy.in_step_us = in_step_us.unwrap_or(copy.in_step_us);
         });
     }

@@ -1,42 +1,66 @@
 //! Whether a sync may write a server, and for how long.
 
-use super::TICK;
 use super::role::{self, ROLE};
 use super::site::Sites;
 use super::state::State;
 use super::survey::{self, Options};
+use super::{TICK, beside};
 use std::sync::Arc;
-use vicinal_client::Code;
 use vicinal_client::proto::FollowRequest;
+use vicinal_client::{Code, Error};
 use vicinal_terminal::failure::Failure;
 
-/// Refuses sites whose roles do not fit, before anything is changed.
-pub(super) async fn check_roles(
+/// Checks the roles of both sites, and completes the options by what the standby remembers.
+pub(super) async fn prepare(
     sites: &Sites,
     state: &State,
-    options: &Options,
+    options: &mut Options,
+    access: Option<bool>,
 ) -> Result<(), Failure> {
+    loop {
+        let checked = async {
+            let roles = sites.roles_of(&sites.standby).await?;
+            options.has_access = access.unwrap_or(roles.iter().any(|role| role.has_access));
+            check_roles(sites, state, options).await
+        };
+        match checked.await {
+            Err(error) if is_passing(&error) && !options.ends => state.note("", Some(error.into())),
+            outcome => return Ok(outcome?),
+        }
+        tokio::time::sleep(TICK).await;
+    }
+}
+
+/// Refuses sites whose roles do not fit, before anything is changed.
+async fn check_roles(sites: &Sites, state: &State, options: &Options) -> Result<(), Error> {
     let of_primary = sites.roles_of(&sites.primary).await?;
     if of_primary.iter().any(|role| role.promoted_us == 0 && role.source_id == sites.standby.id) {
-        return Err(Failure::new(
+        return Err(refused(
             "the server of --from is itself the standby of --address; swap the two, or promote it first",
         ));
     }
     let roles = sites.roles_of(&sites.standby).await?;
     if roles.iter().any(|role| role.promoted_us > 0) {
-        return Err(Failure::new(
+        return Err(refused(
             "the server at --address was promoted, and takes no more changes from a sync; to make it a standby again, run `vicinal standby demote` on it",
         ));
     }
     if !options.has_role {
         let refusal =
-            || Failure::new("the server at --address has the role of a standby; add --standby");
+            || refused("the server at --address has the role of a standby; add --standby");
         return roles.is_empty().then_some(()).ok_or_else(refusal);
     }
     if !sites.standby.client.standby().await?.is_supported {
-        return Err(Failure::new(
+        return Err(refused(
             "--standby needs feature level 18 at --address; upgrade that server, and run `vicinal cluster upgrade` if it holds a level",
         ));
+    }
+    if options.has_access {
+        let tried = beside::mirror_access(sites, true).await;
+        tried.map_err(|error| match is_passing(&error) {
+            true => error,
+            false => refused(format!("users, keys and roles cannot be followed: {error}")),
+        })?;
     }
     // It also checks the primary's key.
     let [_, standby] = sites.catalogues().await?;
@@ -45,7 +69,7 @@ pub(super) async fn check_roles(
     for place in standby.collections.keys().filter(|_| roles.is_empty() && !is_meant) {
         let rows = sites.standby.collection(place).describe().await?.rows;
         if rows > 0 {
-            return Err(Failure::new(format!(
+            return Err(refused(format!(
                 "the server at --address has {rows} rows in {place}, and may be in use; name the --snapshot or the --state that they come from, or run `vicinal standby demote` on it first"
             )));
         }
@@ -79,9 +103,7 @@ pub(super) async fn follow(
             }
             Err(error) => error,
         };
-        let passing =
-            [Code::Aborted, Code::Unavailable, Code::DeadlineExceeded, Code::ResourceExhausted];
-        if options.ends || !passing.contains(&error.code()) {
+        if options.ends || !is_passing(&error) {
             return Err(error.into());
         }
         state.note(ROLE, Some(error.into()));
@@ -96,4 +118,14 @@ async fn keep_file(state: &State) -> Failure {
             return failure;
         }
     }
+}
+
+/// Whether a service waits, and tries again.
+fn is_passing(error: &Error) -> bool {
+    [Code::Aborted, Code::Unavailable, Code::DeadlineExceeded, Code::ResourceExhausted]
+        .contains(&error.code())
+}
+
+fn refused(reason: impl Into<String>) -> Error {
+    Error::Invalid(reason.into())
 }

@@ -102,6 +102,7 @@ fn progress_of(known: &Known) -> StandbyProgress {
         copy.cursor = own.name.as_ref().and(own.cursor.clone()).unwrap_or_default();
         copy.in_step_us = own.in_step_us.cast_signed();
         copy.has_caught_up = own.is_whole;
+        copy.owes_erasure = own.owes_erasure;
     }
     progress.missing.extend(known.missing.iter().cloned());
     let mut failures =
@@ -123,6 +124,7 @@ fn adopt(known: &mut Known, progress: StandbyProgress) {
             in_step_us: copy.in_step_us.unsigned_abs(),
             is_whole: copy.has_caught_up,
             gap: Gap::Unknown,
+            owes_erasure: copy.owes_erasure,
         };
         known.copies.insert(copy.source_id, own);
     }

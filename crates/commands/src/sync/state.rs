@@ -74,13 +74,16 @@ pub(super) struct Copied {
     /// Why it has no cursor. A restart forgets that, which errs towards a clone.
     #[serde(skip)]
     pub(super) gap: Gap,
+    /// Whether an erasure of the primary is not done in it.
+    #[serde(skip)]
+    pub(super) owes_erasure: bool,
 }
 
 impl Known {
     /// Treats a copy like that of a dropped collection, so that it serves until a new one needs its name.
     /// Its key counts down from the top, which the numbers of a primary do not reach.
     pub(super) fn retire(&mut self, id: u32) {
-        let copy = self.copies.remove(&id).expect("its task has just ended");
+        let copy = self.copies.remove(&id).expect("the survey has just seen it");
         self.missing.extend(copy.name.clone());
         self.copies.insert(u32::MAX - copy.id, Copied { name: None, ..copy });
     }

@@ -1,7 +1,7 @@
 //! Gives each collection of the primary a copy of the same name, and a task that follows it.
 
 use super::beside::Beside;
-use super::follower::{End, Follower};
+use super::follower::{CLOCKS_APART_US, End, Follower};
 use super::keeping::Gap;
 use super::site::{Catalogue, Place, Route, Sites};
 use super::state::{Copied, State};
@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
+use vicinal_client::proto::LastErasure;
 use vicinal_client::{Code, Cursor, Error};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
@@ -76,6 +77,16 @@ pub(super) async fn run(
         let listed_us = SystemClock.unix_micros();
         match sites.catalogues().await {
             Ok([primary, standby]) => {
+                // A demoted primary may have what was dropped or erased while it was away.
+                if options.overwrites && state.known().listed_us == 0 {
+                    let own = standby
+                        .collections
+                        .keys()
+                        .filter(|at| !primary.collections.contains_key(at));
+                    own.for_each(|place| {
+                        output::note(format_args!("{place}: only on the standby, where it stays"))
+                    });
+                }
                 survey.standby = standby;
                 state.known().list(&primary, listed_us);
                 let outcome = survey.round(&primary).await;
@@ -135,22 +146,49 @@ impl Survey<'_> {
         let is_kept = |id: &u32, copy: &Copied| copy.name.is_none() && !self.tasks.contains_key(id);
         let mut kept = self.state.known().copies.clone();
         kept.retain(|id, copy| is_kept(id, copy));
-        // After an undrop, the earlier copy serves until the new one is whole.
-        if kept.is_empty() || !self.options.has_role || !self.state.known().is_whole() {
+        if kept.is_empty() || !self.options.has_role {
             return Ok(());
         }
-        let erased = self.sites.primary.client.standby().await?.erased_collections;
+        let primary = self.sites.primary.client.standby().await?;
+        primary.last_erasures.iter().for_each(|last| self.note_missed(last));
+        // After an undrop, the earlier copy serves until the new one is whole.
+        let is_whole = self.state.known().is_whole();
+        let erased = primary.erased_collections;
         for (id, copy) in kept {
-            match self.place_of(copy.id) {
-                Some(place) if erased.contains(&id) => {
-                    erasing::erase_whole(&self.sites.standby, &place).await?
+            if let Some(place) = self.place_of(copy.id) {
+                let Some(erased) = erased.iter().find(|of| of.collection_id == id) else {
+                    continue;
+                };
+                if !erasing::is_copy_of(&place, erased) {
+                    output::note(format_args!(
+                        "{place}: it stays, though a collection with its number and another name was erased; if that was its original, drop it with --erase"
+                    ));
+                    self.state.known().retire(id);
+                    continue;
                 }
-                Some(_) => continue,
-                None => {}
+                self.state.known().copies.entry(id).and_modify(|copy| copy.owes_erasure = true);
+                if !is_whole {
+                    continue;
+                }
+                erasing::erase_whole(&self.sites.standby, &place).await?;
             }
             self.state.known().copies.remove(&id);
         }
         Ok(())
+    }
+
+    /// Marks the copy of a dropped collection, if the feed may have ended before it told of an erasure.
+    fn note_missed(&self, last: &LastErasure) {
+        let mut known = self.state.known();
+        let Some(copy) = known.copies.get_mut(&last.collection_id) else { return };
+        let is_missed =
+            !copy.is_whole || last.time_us.unsigned_abs() + CLOCKS_APART_US > copy.in_step_us;
+        if let Some(place) = self.place_of(copy.id).filter(|_| is_missed && !copy.owes_erasure) {
+            copy.owes_erasure = true;
+            output::note(format_args!(
+                "{place}: it may have rows that were erased just before its original was dropped; drop it with --erase"
+            ));
+        }
     }
 
     /// A failure ends `--once`. Otherwise the work is tried again, and the rest goes on.
@@ -311,6 +349,7 @@ impl Survey<'_> {
             in_step_us,
             is_whole: false,
             gap: Gap::Unknown,
+            owes_erasure: false,
         };
         self.state.known().copies.insert(id, copy);
         self.state.known().missing.remove(&place.to_string());

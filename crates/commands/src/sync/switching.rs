@@ -9,8 +9,9 @@ use super::{Reach, addresses, role};
 use crate::changes::until_signal;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::signal::unix::{SignalKind, signal};
 use vicinal_client::proto::{
-    Consistency, DemoteRequest, FollowRequest, PromoteRequest, StandbyRole,
+    Consistency, DemoteRequest, DemoteResponse, FollowRequest, PromoteRequest, StandbyRole,
 };
 use vicinal_terminal::connection::Connection;
 use vicinal_terminal::credentials::SourceCredentials;
@@ -28,7 +29,7 @@ pub struct SwitchArgs {
     from: String,
 
     /// Give up when the primary has refused writes for so long, and let it take them again.
-    #[arg(long, value_name = "SECONDS", default_value = "30", value_parser = flags::seconds)]
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = flags::seconds)]
     pause: u32,
 
     #[command(flatten)]
@@ -115,7 +116,13 @@ async fn ready_role(
         None if role.promoted_us > 0 => {
             "the standby was promoted, and both sites take writes; demote the one that clients no longer use"
         }
-        Some(_) if role.promoted_us > 0 => return Ok(role),
+        Some(other) if other.successor_id != sites.standby.id => {
+            "the server of --from takes no writes, and no switch-over to --address has demoted it; name the site that takes them"
+        }
+        Some(other) if role.promoted_us > 0 && other.is_handed_over => return Ok(role),
+        Some(_) if role.promoted_us > 0 => {
+            "the standby was promoted before it had the last writes; `vicinal standby status` says what it may lack"
+        }
         Some(other) if !other.source_id.is_empty() => {
             "the server of --from is itself a standby; name a primary"
         }
@@ -131,8 +138,10 @@ async fn ready_role(
 impl Switch {
     /// Does work for as long as the role is ours, and no signal comes.
     async fn owning(&self, work: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+        let mut hang_up = signal(SignalKind::hangup()).map_err(Failure::new)?;
         tokio::select! {
             outcome = work => outcome,
+            _ = hang_up.recv() => Err(Failure::new("the terminal has gone")),
             error = role::keep(&self.sites, &self.state) => Err(error.into()),
             outcome = until_signal(std::future::pending()) => outcome.and(Err(Failure::new("interrupted"))),
         }
@@ -143,17 +152,25 @@ impl Switch {
     }
 
     async fn copy_last_writes(&self) -> Result<(), Failure> {
-        let mut asked = DemoteRequest::default();
-        asked.database = self.sites.scope();
-        asked.token = self.token;
-        let demoted = self.sites.primary.client.demote(asked).await;
-        let demoted = demoted.map_err(|error| Failure::new(format!("the primary: {error}")))?;
+        let demoted = self.demote(false).await?;
         if let Some(doubt) = demoted.warnings.first() {
             return Err(Failure::new(format!("the primary may still apply a write: {doubt}")));
         }
         self.catch_up().await?;
         self.compare_counts().await?;
-        role::store(&self.sites, &self.state).await
+        role::store(&self.sites, &self.state).await?;
+        // Somebody may have promoted it meanwhile. From here on, that needs force.
+        self.demote(true).await.map(drop)
+    }
+
+    async fn demote(&self, hands_over: bool) -> Result<DemoteResponse, Failure> {
+        let mut asked = DemoteRequest::default();
+        asked.database = self.sites.scope();
+        asked.token = self.token;
+        asked.successor_id.clone_from(&self.sites.standby.id);
+        asked.hands_over = hands_over;
+        let demoted = self.sites.primary.client.demote(asked).await;
+        demoted.map_err(|error| Failure::new(format!("the primary: {error}")))
     }
 
     /// With a `ttl` the counts depend on the clocks of the sites, and may differ.
@@ -186,7 +203,9 @@ impl Switch {
     /// Takes our demotion back. Says whether the primary takes writes.
     async fn reopen(&self) -> bool {
         let primary = &self.sites.primary;
-        primary.client.promote(self.promotion()).await.is_ok()
+        let mut asked = self.promotion();
+        asked.force = true;
+        primary.client.promote(asked).await.is_ok()
             || self
                 .sites
                 .roles_of(primary)

@@ -4,7 +4,7 @@ use crate::admissions::Admitted;
 use crate::catalogue::{CatalogueCommand, STANDBY, Standby, StandbyStep, database_name};
 use crate::engine::Engine;
 use crate::request::Collection;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use vicinal_planner::advice::StandbySigns;
 use vicinal_types::{CollectionId, Result, check_object_name};
@@ -32,6 +32,20 @@ impl Engine {
     /// The collection of a number, unless it was dropped.
     pub fn numbered(&self, id: CollectionId) -> Option<Arc<Collection>> {
         self.catalogue().names().numbered(id).map(|live| Arc::clone(&live.info))
+    }
+
+    /// The collections under a role that follow no original.
+    pub fn unfollowed(&self, database: &str, role: &Standby) -> Vec<Arc<Collection>> {
+        let followed = BTreeSet::from_iter(role.followed().map(|copy| copy.id));
+        let mut all =
+            Vec::from_iter(self.catalogue().names().all().map(|live| Arc::clone(&live.info)));
+        all.retain(|collection| {
+            role.progress.listed_micros > 0
+                && (database.is_empty() || collection.database == database)
+                && role.first_own.is_none_or(|first| collection.id < first)
+                && !followed.contains(&collection.id)
+        });
+        all
     }
 
     /// Whether a collection lies on a standby that has no use for it, like a kept clone.

@@ -24,8 +24,8 @@ mod store;
 
 pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
 pub(crate) use databases::DatabaseCommand;
-pub use erasures::ErasureNote;
 pub(crate) use erasures::{ERASURES, ErasureCommand, Origins};
+pub use erasures::{ErasedDrop, ErasureNote};
 pub use nodes::Secrets;
 pub(crate) use nodes::{ClusterCommand, ShardChange};
 pub use notes::NotesChange;

@@ -270,3 +270,17 @@ fn a_cursor_of_lost_writes_is_refused_and_that_of_a_snapshot_goes_on() {
         Some(vec!["word".to_owned()])
     );
 }
+
+#[test]
+fn an_undo_deletes_no_row_whose_earlier_form_is_erased() {
+    let (_, engine) = engine();
+    insert(&engine, &range(0..3), 0).expect("rows");
+    let micros = moment();
+    upsert(&engine, &range(0..4), 1).expect("rows");
+    let ids = vicinal_types::Ids::Int(vec![1]);
+    let only = vicinal_engine::ErasureScope::of_rows(vicinal_engine::RowNames::from(&ids).iter());
+    let asked = vicinal_engine::Erasure { only, ..erasure(NAME) };
+    engine.erase(&asked, &Cancel::never()).expect("an erasure");
+    assert_eq!(undo(&engine, Slip::Since(micros), None, false).expect("an undo"), [2, 1, 1]);
+    assert_eq!(contents(&engine), [(0, 0), (1, 1), (2, 0)]);
+}

@@ -20,6 +20,7 @@ export function Overview({ caller, query }) {
   const isAdmin = may(caller, "admin");
   const stats = useLoad((signal) => (may(caller, "manage") ? call("Admin.Stats", {}, { signal }) : undefined), [], 5000);
   const places = useLoad((signal) => listCollections(caller, query.database ?? "default", signal), [query.database], 5000);
+  const standby = useLoad((signal) => (maySomewhere(caller, "read") ? call("Standby.DescribeStandby", {}, { signal }) : undefined), [], 5000);
   const about = stats.data && `Version ${stats.data.version}, up for ${age(stats.data.uptimeS)}`;
   // One notice is enough for a server that is away.
   const isDown = hasCode(places.error, "unavailable") && places.error?.message === stats.error?.message;
@@ -30,12 +31,21 @@ export function Overview({ caller, query }) {
       ${maySomewhere(caller, "manage") && html`<a class="button" href=${link("new-collection")}>New collection</a>`}
     <//>
     ${stats.data?.log?.failure && warnings([`The log has failed, and writes are refused: ${stats.data.log.failure}`])}
+    ${standby.data && warnings(standby.data.roles.filter((role) => !Number(role.promotedUs)).map(roleText))}
     ${isAdmin && !isDown && html`<${Tiles} />`}
     ${shown(places, list)}
     <div class="columns" hidden=${isDown}>
       ${isAdmin && html`<${Findings} />`}
       ${may(caller, "manage") && html`<${Card} title="Memory of this node">${shown(stats, memoryOf)}<//>`}
     </div>`;
+}
+
+/** @param {Wire.StandbyRole} role */
+function roleText(role) {
+  const subject = role.database ? `The database ${role.database}` : "This server";
+  if (!role.sourceId) return `${subject} is demoted: it refuses writes, and follows no primary yet.`;
+  const state = role.isWhole ? `Its copies are whole, with a lag of ${micros(Number(role.lagUs))}` : "Not all its copies are whole";
+  return `${subject} is a standby of ${role.source || "another"}, and only ${role.owner || "its sync"} may write it. ${state}.`;
 }
 
 /** Only stats list all databases, and they need the right manage. */

@@ -7,6 +7,7 @@ mod callers;
 mod feed;
 mod forwarded;
 mod golden;
+mod golden_standby;
 mod history;
 mod json;
 mod multiplexed;

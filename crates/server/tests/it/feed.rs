@@ -61,11 +61,17 @@ async fn any_node_goes_on_from_an_export_until_the_rows_are_erased() {
     let erase = v1::EraseRequest { collection: "docs".into(), ..Default::default() };
     HistoryClient::new(cluster.node(0).channel.clone()).erase(erase).await.unwrap();
     for node in (0..3).map(|at| cluster.node(at)) {
-        let refusal =
-            refused(ask(node, after(&start)).await, Code::InvalidArgument, "out of reach");
-        assert!(vicinal_transport::status::error_of(&refusal).unwrap().earliest_micros() > Some(0));
-        assert_eq!(ask(node, after(&page.cursor)).await.unwrap().changes, []);
+        check_erased(node, &start, &page.cursor).await;
     }
+}
+
+/// Row 2 was written and deleted between two cursors, and then erased.
+async fn check_erased(node: &TestServer, early: &[u8], late: &[u8]) {
+    let [written, deleted] = ids_of(&ask(node, after(early)).await.expect("a page"));
+    assert!(!written.contains(&2) && deleted.contains(&2), "{written:?} {deleted:?}");
+    let told = ask(node, after(late)).await.expect("a page");
+    assert_eq!((told.changes.len(), told.erasures.len()), (0, 1));
+    assert_eq!(ask(node, after(&told.cursor)).await.expect("a page").erasures, []);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

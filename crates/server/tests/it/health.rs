@@ -17,7 +17,8 @@ use vicinal_api::v1;
 async fn every_service_is_healthy_once_the_server_started() {
     let server = TestServer::start().await;
     let mut health = HealthClient::new(server.channel.clone());
-    let ours = "Access Admin Cluster Collections History Rows Search Snapshots Store Trials";
+    let ours =
+        "Access Admin Cluster Collections History Rows Search Snapshots Standby Store Trials";
     for service in ours.split(' ').map(|name| format!("vicinal.v1.{name}")).chain([String::new()]) {
         let request = HealthCheckRequest { service: service.clone() };
         let answer = health.check(request).await.expect("a known service").into_inner();

@@ -31,12 +31,13 @@ pub(crate) fn standby_progress_in(
         cursor: copy.cursor,
         in_step_micros: copy.in_step_us.unsigned_abs(),
         has_caught_up: copy.has_caught_up,
+        owes_erasure: copy.owes_erasure,
     };
     let copies = copies.into_iter().map(copy_in).collect();
     Ok(StandbyProgress { copies, missing, failures, listed_micros: listed_us.unsigned_abs() })
 }
 
-/// It leaves `kept` to the caller.
+/// It leaves `kept` and `unerased` to the caller.
 pub(crate) fn standby_out(database: String, role: Standby, now_micros: u64) -> v1::StandbyRole {
     let partial = role.partial();
     let in_step = role.in_step_micros();
@@ -50,6 +51,7 @@ pub(crate) fn standby_out(database: String, role: Standby, now_micros: u64) -> v
         cursor: copy.cursor,
         in_step_us: micros_out(copy.in_step_micros),
         has_caught_up: copy.has_caught_up,
+        owes_erasure: copy.owes_erasure,
     };
     let copies = copies.into_iter().map(copy_out).collect();
     let listed_us = micros_out(listed_micros);
@@ -67,6 +69,9 @@ pub(crate) fn standby_out(database: String, role: Standby, now_micros: u64) -> v
         has_access: following.has_access,
         was_demoted: role.was_demoted,
         kept: Vec::new(),
+        unerased: Vec::new(),
+        successor_id: role.successor_id.unwrap_or_default(),
+        is_handed_over: role.is_handed_over,
         progress: Some(v1::StandbyProgress { copies, missing, failures, listed_us }),
     }
 }

@@ -175,6 +175,7 @@ impl Service {
             (None, None) => ErasureScope::default(),
             (None, Some(repeat)) if key.is_none() && !dropped => convert::erasure_in(repeat)?,
             (Some(ids), None) if !dropped => {
+                self.local.engine.check_erasure_of_rows()?;
                 let collection = self.local.engine.collection(&database, &name)?;
                 convert::erased_rows_in(&collection, ids, key.as_ref())?
             }

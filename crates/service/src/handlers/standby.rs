@@ -4,10 +4,11 @@ mod copying;
 
 use super::Service;
 use crate::convert;
+use std::sync::Arc;
 use std::time::Duration;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
-use vicinal_engine::{Following, Standby, StandbyStep};
+use vicinal_engine::{Collection, ErasedDrop, Following, Standby, StandbyStep};
 use vicinal_gate::Call;
 use vicinal_types::{Cancel, Error, Result};
 
@@ -54,11 +55,19 @@ impl Service {
         let engine = &self.local.engine;
         let mut roles = engine.roles();
         roles.retain(|database, _| database.is_empty() || call.may_within(database));
+        let erased_out = |drop: ErasedDrop| v1::ErasedCollection {
+            collection_id: drop.id.0,
+            name_check: drop.name_check.into(),
+        };
+        let last_erasures = engine.erasures_before_drops().into_iter().map(|(id, micros)| {
+            v1::LastErasure { collection_id: id.0, time_us: convert::micros_out(micros) }
+        });
         let is_admin = call.has(Right::Admin, Object::Everything);
         self.local.fits(v1::DescribeStandbyResponse {
             roles: roles.into_iter().map(|(name, role)| self.role_out(call, name, role)).collect(),
             is_supported: engine.has_roles(),
-            erased_collections: engine.erased_drops().into_iter().map(|id| id.0).collect(),
+            erased_collections: engine.erased_drops().into_iter().map(erased_out).collect(),
+            last_erasures: last_erasures.collect(),
             access_version: if is_admin { engine.access_version() } else { 0 },
         })
     }
@@ -82,7 +91,16 @@ impl Service {
         request: v1::DemoteRequest,
     ) -> Result<v1::DemoteResponse> {
         // 0 is the token of a sync without a role.
-        let step = StandbyStep::Demote { token: request.token.max(1) };
+        let token = request.token.max(1);
+        let successor_id = Some(request.successor_id).filter(|id| !id.is_empty());
+        if successor_id.as_ref().is_some_and(|id| id.len() > SOURCE_BYTES_MAX) {
+            return Err(Error::invalid("`successor_id` is not the id of a cluster"));
+        }
+        call.add_details(request.hands_over.then_some("handed over"));
+        let step = match request.hands_over {
+            true => StandbyStep::HandOver { token },
+            false => StandbyStep::Demote { token, successor_id },
+        };
         self.change_role(call, &request.database, step).await?;
         let warnings = self.settle(call).await.unwrap_or_else(|error| vec![error.to_string()]);
         Ok(v1::DemoteResponse { role: self.role_of(call, request.database), warnings })
@@ -160,12 +178,14 @@ impl Service {
     }
 
     fn role_out(&self, call: &Call, database: String, role: Standby) -> v1::StandbyRole {
-        let kept = role.progress.copies.iter().filter(|copy| copy.name.is_empty());
-        let kept = kept.filter_map(|copy| self.local.engine.numbered(copy.id));
-        let kept = kept.map(|copy| format!("{}/{}", copy.database, copy.spec.name)).collect();
+        let engine = &self.local.engine;
+        let name = |of: Arc<Collection>| format!("{}/{}", of.database, of.spec.name);
+        let kept = engine.unfollowed(&database, &role).into_iter().map(name).collect();
+        let owing = role.progress.copies.iter().filter(|copy| copy.owes_erasure);
+        let unerased = owing.filter_map(|copy| engine.numbered(copy.id)).map(name).collect();
         let whole = convert::standby_out(database, role, self.local.clock.unix_micros());
         if call.has(Right::Manage, covered(&whole.database)) {
-            return v1::StandbyRole { kept, ..whole };
+            return v1::StandbyRole { kept, unerased, ..whole };
         }
         v1::StandbyRole {
             source: String::new(),

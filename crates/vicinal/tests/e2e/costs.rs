@@ -52,6 +52,8 @@ impl Small {
 
     /// Makes the collection, unless it is there.
     fn declare(&self) {
+        // A request may have made it a standby, which would refuse the later ones.
+        self.send("POST", "/vicinal.v1.Standby/Promote", br#"{"force":true}"#);
         if self.send("GET", "/v1/collections/c", b"").0 == 200 {
             return;
         }

@@ -7,7 +7,7 @@ use crate::process::{Server, Setup, json_of, names, until, write_file};
 use std::path::Path;
 
 /// Only the rows to be erased have this word, and this number in their vectors.
-const SECRET: &str = "qzxjkvwpfhgbymdlu";
+pub(crate) const SECRET: &str = "qzxjkvwpfhgbymdlu";
 pub(crate) const MARK: f32 = 1234.567;
 
 /// Runs a line that must succeed, and gives all that it printed.

@@ -1,6 +1,8 @@
 //! `vicinal changes`, and `vicinal sync` between two servers.
 
+mod following;
 mod naming;
+mod role;
 
 use crate::embed::mock::Mock;
 use crate::export::everything;
@@ -31,6 +33,22 @@ impl Pair {
         Self { primary: primary.start(), standby: standby.start(), folder, _model: model }
     }
 
+    /// Starts the primary again, from the directory of this name.
+    fn with_primary_from(self, name: &str) -> Self {
+        self.primary.stop();
+        Self { primary: Setup::new(&self.folder.path().join(name)).start(), ..self }
+    }
+
+    fn source(&self) -> String {
+        format!("--from vicinal://{}", self.primary.address())
+    }
+
+    /// Like [`sync`](Self::sync), with the role in place of the file.
+    #[track_caller]
+    fn follow(&self, flags: &str, words: &[&str]) -> String {
+        tells(&self.standby, &format!("sync {} --standby {flags}", self.source()), words)
+    }
+
     fn path(&self, name: &str) -> String {
         self.folder.path().join(name).display().to_string()
     }
@@ -49,14 +67,8 @@ impl Pair {
     /// Asserts that a sync prints these words, and fails if they say so.
     #[track_caller]
     fn sync(&self, flags: &str, words: &[&str]) -> String {
-        let from = format!("vicinal://{}", self.primary.address());
-        let mut command =
-            self.standby.command(&["sync", "--from", &from, "--state", &self.path("state")]);
-        let output = command.args(flags.split(' ')).output().expect("it starts");
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
-        assert_eq!(output.status.success(), !words.contains(&"error"), "{text}");
-        assert!(words.iter().all(|word| text.contains(word)), "{words:?} in {text}");
-        text
+        let line = format!("sync {} --state {} {flags}", self.source(), self.path("state"));
+        tells(&self.standby, &line, words)
     }
 
     #[track_caller]
@@ -66,6 +78,16 @@ impl Pair {
         });
         self.sync("--check", &[]);
     }
+}
+
+/// Asserts that a line prints these words, and fails if they say so.
+#[track_caller]
+pub(crate) fn tells(server: &Server, line: &str, words: &[&str]) -> String {
+    let output = server.command(&Vec::from_iter(line.split(' '))).output().expect("it starts");
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
+    assert_eq!(output.status.success(), !words.contains(&"error"), "{line}: {text}");
+    assert!(words.iter().all(|word| text.contains(word)), "{line}: {words:?} in {text}");
+    text
 }
 
 /// All rows, in a form that does not depend on the order of rows or columns.
@@ -189,8 +211,10 @@ fn it_goes_on_from_a_snapshot_mends_differences_and_guards_foreign_rows() {
     pair.sync("--check", &["error", "2993 rows equal, 1 different, 2 missing, 3 surplus"]);
     pair.sync("--repair", &["3 rows written, 3 deleted"]);
     pair.run("delete -c docs --key t1 7; erase -c docs -y");
+    // The ids of erased rows are only in memory.
+    let pair = pair.with_primary_from("a");
     let said = pair.sync("--once", &["all rows are compared", "0 rows written, 1 deleted"]);
-    assert!(!said.contains("kept"), "no clone has the erased row: {said}");
+    assert!(!said.contains("is cloned"), "no new clone has the erased row: {said}");
 
     let pair = Pair { primary: pair.standby, standby: pair.primary, ..pair };
     pair.run("delete -c docs --key t1 1");

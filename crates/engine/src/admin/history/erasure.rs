@@ -7,7 +7,7 @@ use super::asking::{PAUSE_MAX, first_answers};
 use super::asks::{Ask, Erasing};
 use super::drops::{Drops, KeptDrop};
 use crate::admin::snapshot::Kin;
-use crate::catalogue::{CatalogueCommand, ErasureCommand, Names, database_name};
+use crate::catalogue::{CatalogueCommand, ErasedDrop, ErasureCommand, Names, database_name};
 use crate::cluster::names_of;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
@@ -122,7 +122,7 @@ impl Engine {
         let handle = live.map(|live| self.handle_of(live));
         // It would keep the files that are about to be replaced.
         drop(names);
-        let done = self.erase_everywhere(handle.as_ref(), erasing, families, cancel);
+        let done = self.erase_everywhere(handle.as_ref(), erasing, name, families, cancel);
         let done = done.map_err(Error::in_doubt)?;
         let snapshotting = self.snapshotting(&kin, cancel);
         let drops = drops.len() as u64;
@@ -133,6 +133,7 @@ impl Engine {
         &self,
         handle: Option<&CollectionHandle>,
         erasing: Erasing,
+        name: &str,
         families: Vec<CollectionId>,
         cancel: &Cancel,
     ) -> Result<Erased> {
@@ -141,7 +142,7 @@ impl Engine {
             handle.delete_expired(erasing.key.as_ref(), cancel)?;
         }
         // It comes first, since a repeat after a failure may no longer find the drops.
-        let dropped = erasing.dropped().collect();
+        let dropped = erasing.dropped().map(|id| ErasedDrop::new(id, name)).collect();
         let is_noted =
             self.note_erasure(ErasureCommand::Begun { live, scope: erasing.scope(), dropped })?;
         let segments = self.erase_disks(handle, erasing, cancel)?;

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use vicinal_shard::ErasureScope;
 use vicinal_shard::command::NeededLevel;
 use vicinal_types::CollectionId;
+use xxhash_rust::xxh3::xxh3_64;
 
 pub(crate) const ERASURES: NeededLevel = NeededLevel { level: 18, feature: "notes of erasures" };
 
@@ -16,7 +17,7 @@ const ENTRIES_MAX: usize = 4_096;
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ErasureCommand {
     /// Rows of a collection that exists are erased, and all of some dropped collections.
-    Begun { live: Option<CollectionId>, scope: ErasureScope, dropped: Vec<CollectionId> },
+    Begun { live: Option<CollectionId>, scope: ErasureScope, dropped: Vec<ErasedDrop> },
     /// A tenant of a snapshot is written into a collection.
     Restored(Origins),
 }
@@ -30,6 +31,15 @@ pub struct ErasureNote {
     pub micros: u64,
     /// Whose deleted rows it took.
     pub scope: ErasureScope,
+}
+
+/// A collection that was dropped and erased.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ErasedDrop {
+    /// Its number.
+    pub id: CollectionId,
+    /// Tells it from a collection that had this number before writes were lost.
+    pub name_check: u16,
 }
 
 /// A family that has had rows of a snapshot.
@@ -47,9 +57,16 @@ pub(crate) struct Erasures {
     /// The time of each collection's last erasure that has left that list.
     forgotten: BTreeMap<CollectionId, u64>,
     /// Collections that were dropped and erased.
-    pub(crate) dropped: VecDeque<CollectionId>,
+    pub(crate) dropped: VecDeque<ErasedDrop>,
     /// Those that the entries of collections do not tell.
     pub(crate) origins: VecDeque<Origins>,
+}
+
+impl ErasedDrop {
+    pub(crate) fn new(id: CollectionId, name: &str) -> Self {
+        let [low, high, ..] = xxh3_64(format!("{name:.100}").as_bytes()).to_le_bytes();
+        Self { id, name_check: u16::from_le_bytes([low, high]) }
+    }
 }
 
 impl Erasures {
@@ -93,13 +110,23 @@ impl State {
                 if let Some(collection) = live {
                     erasures.add(collection, scope, *applied_micros);
                 }
-                dropped.into_iter().for_each(|id| remember(&mut erasures.dropped, id));
-                erasures.notes.retain(|note| collections.contains_key(&note.collection));
-                erasures.forgotten.retain(|id, _| collections.contains_key(id));
+                dropped.into_iter().for_each(|drop| remember(&mut erasures.dropped, drop));
+                let gone = erasures.forgotten.keys().filter(|id| !collections.contains_key(id));
+                for id in Vec::from_iter(gone.rev().skip(ENTRIES_MAX).copied()) {
+                    erasures.forgotten.remove(&id);
+                }
             }
             ErasureCommand::Restored(origins) => remember(&mut erasures.origins, origins),
         }
         CatalogueOutcome::Altered
+    }
+
+    /// The time of the last erasure in each collection that was dropped since.
+    pub(crate) fn erasures_before_drops(&self) -> BTreeMap<CollectionId, u64> {
+        let mut last = self.erasures.forgotten.clone();
+        last.extend(self.erasures.notes.iter().map(|note| (note.collection, note.micros)));
+        last.retain(|id, _| !self.collections.contains_key(id));
+        last
     }
 
     /// Keeps the origins of a collection that is about to be dropped, for its drop and its clones.

@@ -56,6 +56,13 @@ pub enum StandbyStep {
     Demote {
         /// For a promotion that takes this back.
         token: u64,
+        /// In a switch-over: the id of the cluster that takes over.
+        successor_id: Option<String>,
+    },
+    /// The successor has all writes, and is about to be promoted.
+    HandOver {
+        /// That of the demotion, which must still stand.
+        token: u64,
     },
 }
 
@@ -102,6 +109,8 @@ pub struct StandbyCopy {
     pub in_step_micros: u64,
     /// Whether it has caught up once.
     pub has_caught_up: bool,
+    /// Whether an erasure of the primary is not done in it.
+    pub owes_erasure: bool,
 }
 
 /// The role of one database, or of all.
@@ -120,6 +129,12 @@ pub struct Standby {
     pub reports: u64,
     /// Set once it is a primary.
     pub promoted_micros: Option<u64>,
+    /// Collections from this number on were made after that.
+    pub first_own: Option<CollectionId>,
+    /// The cluster for which a switch-over has demoted it.
+    pub successor_id: Option<String>,
+    /// Whether that one has got all its writes.
+    pub is_handed_over: bool,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -186,6 +201,11 @@ impl Standby {
                 "the standby has no whole copy of {}; let the sync finish, or give --force and restore these from a backup",
                 partial.join(", ")
             )));
+        }
+        if self.is_standby() && self.is_handed_over && self.following.is_none() && !is_forced {
+            return Err(Error::invalid(
+                "a switch-over has handed this server's work to its standby, which may take writes; run the switch-over again, or give --force if the other site is lost",
+            ));
         }
         self.promoted_micros.get_or_insert(now_micros);
         Ok(())
@@ -280,11 +300,27 @@ impl Roles {
                 token.map_or(Ok(()), |token| role.check_token(token))?;
                 role.promote(is_forced, now_micros).map(|()| role)
             }
-            StandbyStep::Demote { token } => {
-                let followed = role.filter(|role| !is_promoted && role.following.is_some());
-                Ok(followed.unwrap_or(Standby { token, was_demoted: true, ..Standby::default() }))
+            StandbyStep::Demote { token, successor_id } => {
+                demoted(role.filter(Standby::is_standby), token, successor_id)
+            }
+            StandbyStep::HandOver { token } => {
+                let role = role.filter(|role| !is_promoted && role.token == token);
+                let role = role.ok_or_else(|| Error::conflict("its role was changed meanwhile"))?;
+                Ok(Standby { is_handed_over: true, ..role })
             }
         }
+    }
+}
+
+/// The role after a demotion. `standby` is the one that the server has, unless it takes writes.
+fn demoted(standby: Option<Standby>, token: u64, successor_id: Option<String>) -> Result<Standby> {
+    match standby {
+        None => Ok(Standby { token, successor_id, was_demoted: true, ..Standby::default() }),
+        Some(role) if successor_id.is_none() => Ok(role),
+        Some(role) if role.following.is_none() && role.successor_id == successor_id => {
+            Ok(Standby { token, ..role })
+        }
+        Some(_) => Err(Error::conflict("it was demoted before, so another site may take writes")),
     }
 }
 
@@ -296,7 +332,10 @@ impl State {
         micros: u64,
     ) -> Result<CatalogueOutcome> {
         let is_report = matches!(step, StandbyStep::Report { .. });
-        let role = self.roles.after(&database, step, micros)?;
+        let mut role = self.roles.after(&database, step, micros)?;
+        if !role.is_standby() {
+            role.first_own.get_or_insert(CollectionId(self.next_collection));
+        }
         let others = self.roles.all.iter().filter(|(name, _)| **name != database);
         let size = |role| serde_json::to_vec(role).expect("a role is JSON").len();
         let bytes = size(&role) + others.map(|(name, role)| name.len() + size(role)).sum::<usize>();

@@ -75,7 +75,11 @@ pub(crate) fn check_feeds(engine: &Engine, found: &World) -> usize {
                         assert!(ids.iter().all(|id| !rows.contains_key(id)), "{ids:?}")
                     }
                     Changed::Deleted(Ids::Int(ids), _) => {
-                        assert!(ids.iter().all(|id| rows.remove(id).is_some()), "{ids:?}")
+                        // Erased rows come only as deletes. The feed then reaches further than an undo.
+                        let unknown = ids.iter().filter(|id| rows.remove(*id).is_none()).count();
+                        let reach =
+                            || of.history(&Cancel::never()).expect("a past").earliest_micros;
+                        assert!(unknown == 0 || reach() > 0, "{ids:?}")
                     }
                     Changed::Deleted(..) => panic!("integer ids"),
                 }

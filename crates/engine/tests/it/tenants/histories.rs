@@ -2,6 +2,8 @@
 //!
 //! `VICINAL_TENANT_HISTORIES=1000` runs that many, and `VICINAL_TENANT_SEED` only one.
 
+mod erasures;
+
 use super::answers::{self, Found, exact, found, pages, scrolled, search};
 use super::rig::{self, NAME, NUMBER, Name, Shape, listed, under};
 use crate::fixture::filter;

@@ -274,11 +274,8 @@ impl Shard {
             Write::Layout(text) => self.apply_layout(state, position, &text)?,
         };
         let ended = u32::try_from(outcome.replaced + outcome.deleted).unwrap_or(u32::MAX);
-        state.notes.extend(note.map(|of| WriteNote {
-            ended,
-            undone: format::undone_by(data),
-            ..of
-        }));
+        let undone = format::undone_by(data);
+        state.notes.extend(note.map(|note| WriteNote { ended, undone, ..note }));
         if let Some(request) = envelope.request {
             state.requests.forget(state.durable);
             state.requests.insert(index, (request, digest), &outcome);

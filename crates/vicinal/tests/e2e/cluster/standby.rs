@@ -5,7 +5,7 @@ use super::rig::{COLLECTION, Rig};
 use super::scaling::declare;
 use crate::history::say;
 use crate::process::{Starting, http, vicinal};
-use crate::standby::rows;
+use crate::standby::{rows, tells};
 
 #[test]
 fn a_standby_outlasts_a_split_and_kills_of_all_three_parties() {
@@ -45,4 +45,50 @@ fn a_standby_outlasts_a_split_and_kills_of_all_three_parties() {
     sync.terminate();
     let ended = sync.ended();
     assert!(ended.status.success() && !ended.lines.concat().contains("compared"), "{ended:#?}");
+}
+
+#[test]
+fn a_switch_over_between_clusters_loses_no_acknowledged_write() {
+    let primary = Rig::start(3, 2, &[]);
+    let standby = Rig::start(3, 1, &[]);
+    let folder = tempfile::tempdir().expect("a directory");
+    crate::history::load(primary.server(0), folder.path(), "near");
+    let from = format!("--from vicinal://{}", primary.server(0).address());
+    say(standby.server(0), &format!("sync {from} --standby --once"));
+    // Each deletes the rows of its tenant until it is refused.
+    let write = |node: usize, address: String| {
+        let is_acknowledged = |id: &usize| {
+            let line = format!("delete -c docs -A {address} --key t{node} {id}");
+            vicinal(line.split(' ')).output().expect("it starts").status.success()
+        };
+        (node..3_000).step_by(3).take_while(is_acknowledged).count()
+    };
+    let deleted: usize = std::thread::scope(|scope| {
+        let writers = [1, 2].map(|node| {
+            let address = primary.server(node).address();
+            scope.spawn(move || write(node, address))
+        });
+        primary.until("a write", || {
+            (say(primary.server(0), "count -c docs").trim() != "3000").then_some(())
+        });
+        say(standby.server(1), &format!("standby switch-over {from}"));
+        writers.into_iter().map(|writer| writer.join().expect("no panic")).sum()
+    });
+    let copied = rows(standby.server(2), "docs");
+    assert!(copied.len() == 3_000 - deleted && copied == rows(primary.server(0), "docs"));
+    say(standby.server(2), "delete -c docs --key t0 0");
+}
+
+#[test]
+fn a_promotion_names_an_erasure_that_a_node_has_missed() {
+    let primary = Rig::start(1, 1, &[]);
+    let mut standby = Rig::start(3, 1, &[]);
+    let sync = format!("sync --from vicinal://{} --standby --once", primary.server(0).address());
+    say(standby.server(0), &sync);
+    standby.kill(2);
+    say(primary.server(0), &format!("erase -c {COLLECTION} -y"));
+    standby.until("a failed erasure", || {
+        tells(standby.server(0), &sync, &["error"]).contains("not all is erased").then_some(())
+    });
+    tells(standby.server(0), "standby promote", &["the primary has erased: default/"]);
 }

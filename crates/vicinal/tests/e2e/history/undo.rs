@@ -100,3 +100,19 @@ fn an_import_that_overwrites_prints_its_way_back() {
         assert!(rows(&desk.server, "docs") == before, "{flags}");
     }
 }
+
+#[test]
+fn a_write_and_its_undo_cancel_out_but_a_write_of_equal_values_does_not() {
+    let desk = Desk::loaded(|setup| setup);
+    let before = super::contents(&desk.server, "docs");
+    let lines = ["update --set n=1", "update --set n=2", "delete"];
+    let slips = lines.map(|line| desk.says(&format!("{line} -c docs --filter id<200"), &[]));
+    for slip in slips.iter().rev() {
+        assert!(paste(&desk.server, slip).contains("200 rows restored"));
+    }
+    assert_eq!(super::contents(&desk.server, "docs"), before);
+    desk.says("delete -c docs --filter id<200", &[]);
+    for slip in &slips {
+        assert!(paste(&desk.server, slip).contains("200 skipped"));
+    }
+}

@@ -179,9 +179,8 @@ fn a_merge_copies_no_damage_and_starts_the_repair_92() {
     load(&server, desk.directory.path());
     say(&server, "clone -c tickets --into twin");
     damage_rows(&setup.data().join("groups/1"));
-    say(&server, "delete -c tickets --filter n>=150");
-    // It fails if the merge comes first.
-    server.command(&["flush", "-c", "tickets"]).output().expect("it starts");
+    // It merges each segment that has deleted rows.
+    server.fails(&["erase", "-c", "tickets", "-y"]);
     for name in ["tickets", "twin"] {
         until("a refusal that names the file", || {
             let output = server.command(&["count", "-c", name]).output().expect("it starts");
