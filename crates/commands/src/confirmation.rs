@@ -1,8 +1,13 @@
-//! The question before a drop or an erasure.
+//! The question before a step that is hard to take back.
 
 use std::io::IsTerminal as _;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
+
+/// Whether somebody sees a question, and can answer it.
+pub(crate) fn is_attended() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
 
 /// Asks the user at the terminal for confirmation.
 pub(crate) fn confirmed(action: &str, name: &str) -> Result<bool, Failure> {

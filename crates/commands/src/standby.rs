@@ -4,10 +4,9 @@ mod shown;
 
 pub(crate) use shown::{role_json, summary};
 
-use crate::confirmation::confirmed;
+use crate::confirmation::{confirmed, is_attended};
 use crate::sync::{SwitchArgs, Switched, switch_over};
 use serde_json::json;
-use std::io::IsTerminal as _;
 use vicinal_client::Client;
 use vicinal_client::proto::{DemoteRequest, PromoteRequest, StandbyRole};
 use vicinal_terminal::connection::{Connection, block_on};
@@ -109,10 +108,6 @@ pub(crate) async fn role_of(
     let roles = client.standby().await?.roles.into_iter();
     let covering = roles.filter(|role| role.database.is_empty() || role.database == database);
     Ok(covering.max_by_key(|role| role.database.len()))
-}
-
-fn is_attended() -> bool {
-    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 
 async fn status(flags: &Flags) -> Result<(), Failure> {

@@ -1,8 +1,7 @@
 //! `vicinal undo`.
 
-use crate::confirmation::confirmed;
+use crate::confirmation::{confirmed, is_attended};
 use serde_json::json;
-use std::io::IsTerminal as _;
 use vicinal_client::proto::{Position, UndoResponse};
 use vicinal_client::{Collection, Moment, Undo, Value, embedding};
 use vicinal_terminal::connection::{Target, block_on};
@@ -99,11 +98,6 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         }
         Ok(())
     })
-}
-
-/// Whether somebody sees a question, and can answer it.
-fn is_attended() -> bool {
-    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 
 /// Turns a span into a time, and says so. By a second run, the span may have moved past the slip, and

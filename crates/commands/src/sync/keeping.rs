@@ -4,8 +4,8 @@ use super::site::{Place, Site};
 use vicinal_client::{Code, Result};
 use vicinal_terminal::output;
 
-/// A copy that is only behind may lose one in so many rows without a clone. Otherwise each erasure on
-/// the primary would leave its rows in one.
+/// A copy that is only behind may lose one in so many rows without a clone. Otherwise an erasure that
+/// has ended its cursor would leave its rows in one.
 const LOST_ONE_IN: usize = 10;
 
 /// Why a copy may differ from its original.
