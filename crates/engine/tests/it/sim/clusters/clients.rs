@@ -180,7 +180,7 @@ impl World {
         let index = at_once(fresh).ok()?[0].1;
         let slots = part.routes().ok()?.iter().find(|route| route.shard == shard)?.slots;
         let count = at_once(|done| part.count(&Count::default(), Cancel::never(), done));
-        let may_split = self.spec.shards.max(part.spec.shards) as usize > self.settled_shards;
+        let may_split = self.asked_shards().max(part.spec.shards) as usize > self.settled_shards;
         let (batches, count) = match get_all(&part, range(0..IDS)).and_then(|all| Ok((all, count?)))
         {
             Ok(both) => both,

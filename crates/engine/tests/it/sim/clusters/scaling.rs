@@ -37,6 +37,14 @@ impl World {
         Errand::Scale(shards, scaling, self.columns.in_order())
     }
 
+    /// A split may end before the operator's call for it is answered.
+    pub(super) fn asked_shards(&self) -> u32 {
+        let Some(Errand::Scale(shards, ..)) = self.operator.errands.front() else {
+            return self.spec.shards;
+        };
+        self.spec.shards.max(*shards)
+    }
+
     pub(super) fn is_splitting(&self, node: NodeId) -> bool {
         self.collection(node).is_some_and(|it| it.shard_count < self.spec.shards as usize)
     }
