@@ -1,14 +1,16 @@
 //! Whether a sync may write a server, and for how long.
 
 use super::role::{self, ROLE};
+use super::sight::Sight;
 use super::site::Sites;
 use super::state::State;
 use super::survey::{self, Options};
 use super::{TICK, beside};
 use std::sync::Arc;
-use vicinal_client::proto::FollowRequest;
+use vicinal_client::proto::{FollowRequest, StandbyRole};
 use vicinal_client::{Code, Error};
 use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
 
 /// Checks the roles of both sites, and completes the options by what the standby remembers.
 pub(super) async fn prepare(
@@ -64,6 +66,7 @@ async fn check_roles(sites: &Sites, state: &State, options: &Options) -> Result<
     }
     // It also checks the primary's key.
     let [_, standby] = sites.catalogues().await?;
+    sites.check_sight(&Sight::of(&sites.primary.client).await?)?;
     let is_meant =
         options.overwrites || options.snapshot.is_some() || !state.known().copies.is_empty();
     for place in standby.collections.keys().filter(|_| roles.is_empty() && !is_meant) {
@@ -89,12 +92,11 @@ pub(super) async fn follow(
             failure = keep_file(state) => Err(failure),
         };
     }
-    let mut asked = FollowRequest::default();
-    asked.has_access = options.has_access;
+    let mut was_owner = false;
     loop {
-        let error = match role::take(sites, state, asked.clone()).await {
+        let error = match take(sites, state, &mut options, was_owner).await {
             Ok(role) => {
-                asked.waits = true;
+                was_owner = true;
                 options.overwrites |= role.was_demoted;
                 tokio::select! {
                     outcome = survey::run(&options, sites, state) => return outcome,
@@ -109,6 +111,30 @@ pub(super) async fn follow(
         state.note(ROLE, Some(error.into()));
         tokio::time::sleep(TICK).await;
     }
+}
+
+/// A sync that was the owner before goes on with what the owners since have chosen.
+async fn take(
+    sites: &Sites,
+    state: &State,
+    options: &mut Options,
+    was_owner: bool,
+) -> Result<StandbyRole, Error> {
+    if was_owner
+        && let Some(role) = sites.roles_of(&sites.standby).await?.first()
+        && !role.source_id.is_empty()
+        && role.has_access != options.has_access
+    {
+        options.has_access = role.has_access;
+        output::note(format_args!(
+            "another sync has set --access={}, which stays",
+            role.has_access
+        ));
+    }
+    let mut asked = FollowRequest::default();
+    asked.has_access = options.has_access;
+    asked.waits = was_owner;
+    role::take(sites, state, asked).await
 }
 
 async fn keep_file(state: &State) -> Failure {

@@ -145,7 +145,21 @@ impl Sites {
                 "a row rule hides rows of {place} from the primary's key, so a copy would lack them; give --from-key-file a key without one"
             )));
         }
+        if self.token.is_some() {
+            self.check_sight(&sight)?;
+        }
         Ok([primary, self.standby.catalogue(only).await?])
+    }
+
+    /// A role says whether the copy is whole, which only a key that sees every collection can know.
+    pub(super) fn check_sight(&self, sight: &Sight) -> Result<()> {
+        if sight.has_all(self.database.as_deref().unwrap_or("*"), "*") {
+            return Ok(());
+        }
+        let scope = self.database.as_ref().map_or("*".to_owned(), |name| format!("{name}/*"));
+        Err(Error::Invalid(format!(
+            "the primary's key may not read all of `{scope}`, so the standby could lack collections; grant that, name one --database, or copy only some collections with --state in place of --standby"
+        )))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Pair, rows, tells};
 use crate::history::{SECRET, holders, say};
-use crate::process::Setup;
+use crate::process::{Setup, Starting, json_of, until};
 
 impl Pair {
     fn standby_has_secret(&self) -> bool {
@@ -79,4 +79,34 @@ fn an_erasure_that_a_drop_has_overtaken_is_named() {
     pair.run("delete -c docs --key t1 7; erase -c docs -y; drop -c docs -y");
     pair.follow("--once", &["default/docs: it may have rows that were erased"]);
     tells(&pair.standby, "standby promote", &["the primary has erased: default/docs"]);
+}
+
+#[test]
+fn a_key_that_sees_only_some_collections_makes_no_standby() {
+    let pair = Pair::in_step();
+    let [root, narrow] = ["root", "narrow"].map(|name| pair.path(name));
+    pair.run(&format!(
+        "clone -c docs --into unseen; keys create root --role admin --out {root}; \
+         roles grant some read --on docs --key-file {root}; \
+         keys create narrow --role some --out {narrow} --key-file {root}"
+    ));
+    pair.follow(&format!("--once --from-key-file {narrow}"), &["error", "could lack collections"]);
+}
+
+#[test]
+fn a_sync_that_has_waited_keeps_the_later_choice_of_access() {
+    let pair = Pair::in_step();
+    let [root, own] = ["root", "own"].map(|name| pair.path(name));
+    pair.run(&format!("keys create root --role admin --out {root}"));
+    say(&pair.standby, &format!("keys create own --role admin --out {own}"));
+    let keys = format!("--from-key-file {root} --key-file {own}");
+    let line = format!("sync {} --standby --access {keys}", pair.source());
+    let _service = Starting::new(pair.standby.command(&Vec::from_iter(line.split(' '))));
+    let running = || {
+        let status = json_of(&pair.standby, &["standby", "status", "--key-file", &own]);
+        Some(status["roles"][0].clone()).filter(|role| !role["reported_us"].is_null())
+    };
+    assert_eq!(until("the service owns it", running)["has_access"], true);
+    pair.follow(&format!("--once --access=false {keys}"), &[]);
+    assert_eq!(until("it owns it again", running)["has_access"], false);
 }
