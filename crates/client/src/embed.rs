@@ -2,6 +2,7 @@
 
 use crate::collection::Collection;
 use crate::error::Result;
+use crate::filter::Filter;
 use crate::link::Link;
 use crate::probe::Feature;
 use crate::proto;
@@ -46,6 +47,13 @@ impl Embed {
     #[must_use]
     pub fn page_rows(mut self, rows: u32) -> Self {
         self.message.limit = rows;
+        self
+    }
+
+    /// Only the rows that pass. A server that knows no feature level 18 fills all.
+    #[must_use]
+    pub fn filter(mut self, filter: impl Into<Filter>) -> Self {
+        self.message.filter = Some(filter.into().into_message());
         self
     }
 

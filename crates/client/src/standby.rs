@@ -54,6 +54,31 @@ impl Client {
         self.call(message, |link: Link, request| link.standby().report_progress(request)).await
     }
 
+    /// Returns what the sync of a table keeps with a collection.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` for the name, `PERMISSION_DENIED` under a row rule, `UNIMPLEMENTED` on an earlier release.
+    pub async fn table_sync(&self, collection: &str) -> Result<proto::DescribeTableSyncResponse> {
+        let message = proto::DescribeTableSyncRequest {
+            database: self.database(),
+            collection: collection.into(),
+        };
+        self.call(message, |link: Link, request| link.standby().describe_table_sync(request)).await
+    }
+
+    /// Stores that, in the handle's database, and makes the caller the owner. Returns the reports so far.
+    ///
+    /// # Errors
+    /// The same, and `ABORTED` if another owner has precedence.
+    pub async fn report_table_sync(
+        &self,
+        mut message: proto::ReportTableSyncRequest,
+    ) -> Result<u64> {
+        message.database = self.database();
+        let send = |link: Link, request| link.standby().report_table_sync(request);
+        Ok(self.call(message, send).await?.reports)
+    }
+
     /// Returns what Milvus' clients have declared for a collection, or with the empty name for the database.
     ///
     /// # Errors

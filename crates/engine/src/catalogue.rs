@@ -37,7 +37,7 @@ pub(crate) use state::{
 };
 pub use state::{
     ErasedDrop, ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy,
-    StandbyProgress, StandbyStep,
+    StandbyProgress, StandbyStep, TableReport, TableSync,
 };
 
 use crate::options::EngineOptions;

@@ -57,6 +57,8 @@ struct Inner {
     /// They empty the caches of other parts of the process. Rank: a leaf.
     erasers: parking_lot::Mutex<Vec<Box<dyn Fn() + Send>>>,
     admissions: Admissions,
+    /// The writes of the syncs of tables. Their next owner must not wait for an undo or a restore.
+    table_admissions: Admissions,
     is_closed: AtomicBool,
     _lock: DirLock,
 }
@@ -121,6 +123,7 @@ impl Engine {
             upkeep,
             erasers: Default::default(),
             admissions: Admissions::default(),
+            table_admissions: Admissions::default(),
             is_closed: AtomicBool::new(false),
             _lock: lock,
         };
@@ -135,6 +138,10 @@ impl Engine {
 
     pub(crate) fn admissions(&self) -> &Admissions {
         &self.inner.admissions
+    }
+
+    pub(crate) fn table_admissions(&self) -> &Admissions {
+        &self.inner.table_admissions
     }
 
     /// Why writes are refused until a restart, if they are.

@@ -84,7 +84,7 @@ pub use admissions::Admitted;
 pub use branches::SnapshotNotice;
 pub use catalogue::{
     AccessRecords, ErasedDrop, ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy,
-    StandbyProgress, StandbyStep, TextChange,
+    StandbyProgress, StandbyStep, TableReport, TableSync, TextChange,
 };
 pub use engine::{Engine, EngineThread};
 pub use handle::CollectionHandle;

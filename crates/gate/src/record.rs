@@ -35,6 +35,12 @@ const TRACE_STATE: HeaderName = HeaderName::from_static("tracestate");
 /// The token of a standby's sync, in decimal digits.
 const SYNC: HeaderName = HeaderName::from_static("vicinal-sync");
 
+/// The same of a table's sync.
+const TABLE_SYNC: HeaderName = HeaderName::from_static("vicinal-table-sync");
+
+/// With the value `later`, a write calls no model for a nullable column.
+const EMBED: HeaderName = HeaderName::from_static("vicinal-embed");
+
 /// Starts records and receives them at their end.
 pub struct Records {
     /// The audit log.
@@ -74,6 +80,10 @@ pub struct Record {
     pub trace: Trace,
     /// Set if a sync has sent the request: its token, or 0 if it has none.
     pub sync: Option<u64>,
+    /// The token of the table's sync that has sent it.
+    pub table_sync: Option<u64>,
+    /// Whether new texts stay without a vector, where the column allows that.
+    pub embeds_later: bool,
     records: Arc<Records>,
 }
 
@@ -194,6 +204,8 @@ impl Records {
             facts: Mutex::new(Facts::of(headers)),
             trace: Trace::of(headers, id),
             sync: headers.get(SYNC).and_then(|token| token.to_str().ok()?.parse().ok()),
+            table_sync: headers.get(TABLE_SYNC).and_then(|token| token.to_str().ok()?.parse().ok()),
+            embeds_later: headers.get(EMBED).is_some_and(|when| when == "later"),
             records: Arc::clone(self),
         }
     }

@@ -119,6 +119,8 @@ const TABLE: &[Row] = &[
     unary("Standby.SetNotes", OnObject(Manage), Manages),
     unary("Standby.ExportAccess", OnEverything(Admin), Manages),
     unary("Standby.MirrorAccess", OnEverything(Admin), ChangesAccess),
+    unary("Standby.DescribeTableSync", OnObject(Read), Reads),
+    unary("Standby.ReportTableSync", OnObject(Write), Writes),
     unary("Trials.StartTrial", OnObject(Manage), Manages),
     unary("Trials.GetTrial", OnObject(Manage), Reads),
     unary("Trials.CancelTrial", OnObject(Manage), Manages),

@@ -138,6 +138,8 @@ rows! { upkeep;
     unary "Standby.SetNotes" copy_notes(SetNotesRequest) -> SetNotesResponse;
     unary "Standby.ExportAccess" export_access(ExportAccessRequest) -> ExportAccessResponse;
     unary "Standby.MirrorAccess" mirror_access(MirrorAccessRequest) -> MirrorAccessResponse;
+    unary "Standby.DescribeTableSync" describe_table_sync(DescribeTableSyncRequest) -> DescribeTableSyncResponse;
+    unary "Standby.ReportTableSync" report_table_sync(ReportTableSyncRequest) -> ReportTableSyncResponse;
     unary "Trials.StartTrial" start_trial(StartTrialRequest) -> StartTrialResponse;
     unary "Trials.GetTrial" get_trial(GetTrialRequest) -> GetTrialResponse;
     unary "Trials.CancelTrial" cancel_trial(CancelTrialRequest) -> CancelTrialResponse;

@@ -8,6 +8,8 @@ use tonic::metadata::{AsciiMetadataValue, MetadataMap};
 pub(super) struct Headers {
     traceparent: Option<AsciiMetadataValue>,
     sync_token: Option<u64>,
+    table_token: Option<u64>,
+    embeds_later: bool,
 }
 
 impl Headers {
@@ -18,6 +20,12 @@ impl Headers {
         if let Some(token) = self.sync_token {
             metadata.insert("vicinal-sync", token.into());
         }
+        if let Some(token) = self.table_token {
+            metadata.insert("vicinal-table-sync", token.into());
+        }
+        if self.embeds_later {
+            metadata.insert("vicinal-embed", AsciiMetadataValue::from_static("later"));
+        }
     }
 }
 
@@ -27,6 +35,22 @@ impl Client {
     #[must_use]
     pub fn with_sync_token(mut self, token: u64) -> Self {
         self.headers.sync_token = Some(token);
+        self
+    }
+
+    /// Lets the writes of this handle pass only while this is the token of the collection's last
+    /// [`report_table_sync`](Self::report_table_sync).
+    #[must_use]
+    pub fn with_table_token(mut self, token: u64) -> Self {
+        self.headers.table_token = Some(token);
+        self
+    }
+
+    /// Keeps the writes of this handle from waiting for a model. In a nullable column, a new text then has
+    /// no vector until [`Collection::embed`](crate::Collection::embed) fills it. An unchanged text keeps its own.
+    #[must_use]
+    pub fn embedding_later(mut self) -> Self {
+        self.headers.embeds_later = true;
         self
     }
 

@@ -1,7 +1,9 @@
 //! Reads and changes the role as a standby.
 
 use crate::admissions::Admitted;
-use crate::catalogue::{CatalogueCommand, STANDBY, Standby, StandbyStep, database_name};
+use crate::catalogue::{
+    CatalogueCommand, STANDBY, Standby, StandbyStep, TableReport, TableSync, database_name,
+};
 use crate::engine::Engine;
 use crate::request::Collection;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +19,31 @@ impl Engine {
     pub fn admit_change(&self, database: &str, token: Option<u64>) -> Result<Admitted> {
         let admitted = self.admissions().enter();
         self.catalogue().names().roles.admit(database_name(database), token).map(|()| admitted)
+    }
+
+    /// Lets a write of a table's sync in.
+    ///
+    /// # Errors
+    /// `Conflict` unless the token is that of the collection's owner.
+    pub fn admit_table_sync(&self, collection: CollectionId, token: u64) -> Result<Admitted> {
+        let admitted = self.table_admissions().enter();
+        match self.catalogue().names().roles.tables.get(&collection) {
+            Some(sync) if sync.token == token => Ok(admitted),
+            other => Err(other.cloned().unwrap_or_default().refusal()),
+        }
+    }
+
+    /// The sync of a table into a collection. Without one it has no reports.
+    pub fn table_sync(&self, collection: CollectionId) -> TableSync {
+        self.catalogue().names().roles.tables.get(&collection).cloned().unwrap_or_default()
+    }
+
+    /// Stores its state, and waits until that is durable.
+    ///
+    /// # Errors
+    /// `Conflict` if another owner has precedence, and those of a write.
+    pub fn report_table_sync(&self, report: TableReport) -> Result<()> {
+        self.change(CatalogueCommand::TableSync(report), None).map(drop)
     }
 
     /// The roles by database. The empty name stands for all.

@@ -21,6 +21,7 @@ mod shared_entry;
 mod splits;
 mod standby;
 mod store;
+mod table_syncs;
 
 pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
 pub(crate) use databases::DatabaseCommand;
@@ -39,6 +40,7 @@ pub(crate) use shared_entry::SharedEntry;
 pub(crate) use splits::SplitStep;
 pub use standby::{Following, Standby, StandbyCopy, StandbyProgress, StandbyStep};
 pub(crate) use standby::{Roles, STANDBY};
+pub use table_syncs::{TableReport, TableSync};
 
 use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
@@ -151,6 +153,8 @@ pub(crate) enum CatalogueCommand {
     Erasure(ErasureCommand),
     /// Changes the role as a standby, of one database or with the empty name of all.
     Standby { database: String, step: StandbyStep, micros: u64 },
+    /// Stores the state of a table's sync.
+    TableSync(TableReport),
 }
 
 impl CatalogueCommand {
@@ -164,7 +168,7 @@ impl CatalogueCommand {
             // A store is a way out of a full disk.
             Self::OwnStore { .. } => true,
             // So is an erasure, or a move to the other site.
-            Self::Erasure(_) | Self::Standby { .. } => true,
+            Self::Erasure(_) | Self::Standby { .. } | Self::TableSync(_) => true,
             Self::Notes(notes) => notes.along().is_some_and(Self::makes_room),
             Self::Database(command) => matches!(command, DatabaseCommand::Drop { .. }),
             Self::Create { .. }
@@ -459,6 +463,7 @@ impl State {
             CatalogueCommand::Rename(rename) => self.rename(rename),
             CatalogueCommand::ReserveIds { count } => self.reserve_ids(count),
             CatalogueCommand::Erasure(command) => Ok(self.note_erasure(command)),
+            CatalogueCommand::TableSync(report) => self.report_table(report),
             CatalogueCommand::Standby { database, step, micros } => {
                 self.change_role(database, step, micros)
             }
@@ -554,6 +559,7 @@ impl State {
         let id = self.existing(database, name)?;
         self.note_origin_of(id);
         self.collections.remove(&id);
+        self.roles.tables.remove(&id);
         if let Some(aliases) = self.aliases.get_mut(database) {
             aliases.retain(|_, collection| collection != name);
         }

@@ -56,6 +56,7 @@ const COMMANDS: &[&str] = &[
     r#"{"standby":{"database":"","micros":1,"step":{"demote":{"token":9,"successor_id":"ab"}}}}"#,
     r#"{"standby":{"database":"","micros":1,"step":{"hand_over":{"token":9}}}}"#,
     r#"{"standby":{"database":"d","micros":1,"step":{"promote":{"token":9,"is_forced":true}}}}"#,
+    r#"{"table_sync":{"collection":3,"waits":true,"is_last":false,"sync":{"token":9,"owner":"o","state":"s","reports":2,"reported_micros":1}}}"#,
 ];
 
 #[test]

@@ -1,6 +1,7 @@
 //! The role of a standby, and who may change a server that has it.
 
 mod copying;
+mod tables;
 
 use super::Service;
 use crate::convert;

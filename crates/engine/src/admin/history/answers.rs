@@ -66,9 +66,10 @@ impl Engine {
             Ask::EraseLog(of) => return self.erase_log(&of, Box::new(|it| done(json(it)))),
             Ask::Expired { group, by } => json(self.holds_expired(group, &by, cancel)),
             Ask::Snapshotting => json(Ok(self.branches().snapshotted())),
-            Ask::Settle { generation } => {
+            Ask::Settle { generation, of_tables } => {
+                let changes = if of_tables { self.table_admissions() } else { self.admissions() };
                 let is_known = self.catalogue().names().roles.generation >= generation;
-                json(Ok((is_known && self.admissions().have_ended(generation)).then_some(true)))
+                json(Ok((is_known && changes.have_ended(generation)).then_some(true)))
             }
             Ask::EraseCaches => {
                 self.erase_other_caches();

@@ -125,7 +125,20 @@ impl Engine {
     /// `Unavailable` if the time is over.
     pub fn settle_roles(&self, cancel: &Cancel) -> Result<Vec<String>> {
         let generation = self.catalogue().read(|state| state.roles.generation);
-        let answers = self.ask_all::<bool>(&Ask::Settle { generation }, cancel).into_iter();
+        self.settle_changes(&Ask::Settle { generation, of_tables: false }, cancel)
+    }
+
+    /// The same for the writes of the earlier syncs of tables.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn settle_table_syncs(&self, cancel: &Cancel) -> Result<Vec<String>> {
+        let generation = self.catalogue().read(|state| state.roles.generation);
+        self.settle_changes(&Ask::Settle { generation, of_tables: true }, cancel)
+    }
+
+    fn settle_changes(&self, ask: &Ask, cancel: &Cancel) -> Result<Vec<String>> {
+        let answers = self.ask_all::<bool>(ask, cancel).into_iter();
         let silent =
             answers.filter_map(|(node, answer)| Some(format!("node {node}: {}", answer.err()?)));
         let silent = Vec::from_iter(silent);

@@ -70,6 +70,9 @@ pub(super) enum Ask {
     /// Answers once all changes have ended that the node let in under earlier roles. From feature level 18 on.
     Settle {
         generation: u64,
+        /// Only those of the syncs of tables.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        of_tables: bool,
     },
 }
 

@@ -102,6 +102,7 @@ impl CatalogueCommand {
             Self::ReserveIds { count: _ } => NOTES,
             Self::Erasure(_) => super::ERASURES,
             Self::Standby { database: _, step: _, micros: _ } => super::STANDBY,
+            Self::TableSync(_) => NeededLevel { feature: "the owners of syncs", ..super::STANDBY },
             Self::Database(_) => DATABASES,
             Self::Rename(_) => RENAMING,
             Self::Cluster(command) => command.need(),

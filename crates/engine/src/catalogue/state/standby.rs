@@ -3,6 +3,7 @@
 //! Whoever takes the role over chooses a token. Only changes with the latest token are let in. The record of
 //! a promoted standby stays, and keeps every sync out until somebody demotes it.
 
+use super::table_syncs::{BYTES_MAX, SILENCE_MICROS, TableSync};
 use super::{CatalogueOutcome, State};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -10,12 +11,6 @@ use vicinal_shard::command::NeededLevel;
 use vicinal_types::{CollectionId, Error, Reason, Result};
 
 pub(crate) const STANDBY: NeededLevel = NeededLevel { level: 18, feature: "standbys with a role" };
-
-/// An owner that has not reported for so long has lost its precedence.
-const SILENCE_MICROS: u64 = 15_000_000;
-
-/// The size of all roles as JSON. The copies of the most collections and shards take a quarter of that.
-const BYTES_MAX: usize = 8 << 20;
 
 const PROMOTED: &str = "this server was promoted, and takes no more changes from a sync; to make it a standby again, run `vicinal standby demote` on it";
 
@@ -143,6 +138,9 @@ pub(crate) struct Roles {
     pub(crate) generation: u64,
     /// By database. The empty name stands for all that have no entry.
     pub(crate) all: BTreeMap<String, Standby>,
+    /// The collections that follow a table.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) tables: BTreeMap<CollectionId, TableSync>,
 }
 
 impl Standby {
@@ -214,7 +212,7 @@ impl Standby {
 
 impl Roles {
     pub(super) fn is_empty(&self) -> bool {
-        self.all.is_empty()
+        self.generation == 0
     }
 
     pub(super) fn has_standby(&self) -> bool {

@@ -25,7 +25,8 @@ pub(super) fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
         ("Access", "WhoAmI" | "ChangePassword" | "RenewExport") => Right::Unspecified,
         ("Cluster", "Route") | ("History", "Changes") => Right::Read,
-        ("Standby", "DescribeStandby" | "GetNotes") => Right::Read,
+        ("Standby", "DescribeStandby" | "GetNotes" | "DescribeTableSync") => Right::Read,
+        ("Standby", "ReportTableSync") => Right::Write,
         ("Standby", "ExportAccess" | "MirrorAccess") => Right::Admin,
         ("Standby", _) => Right::Manage,
         ("Access" | "Cluster", _)

@@ -48,6 +48,11 @@ impl Service {
         let (column, embed) = column_to_fill(&collection.spec.schema, &request.column)?;
         let ColumnType::Vector(kind) = column.kind else { unreachable!("schemas check it") };
         let page = self.page(call, &collection, column, &request).await?;
+        if page.texts.is_empty() && request.filter.is_some() {
+            let blank = page.ids.len() as u64;
+            let column = column.name.clone();
+            return Ok(v1::EmbedResponse { column, blank, next: page.next, ..Default::default() });
+        }
         let _room = self.models.reserve(page.texts.len() * kind.dim())?;
         let texts = Vec::from_iter(page.texts.iter().map(|(_, text)| text.as_str()));
         let refusals = if request.skip_refused { Refusals::Skip } else { Refusals::Stop };
@@ -106,7 +111,6 @@ impl Service {
         // An update writes all vectors of its rows anew.
         let dims: usize = collection.spec.schema.vectors().map(|(_, kind)| kind.dim()).sum();
         let fitting = u32::try_from(limits::EMBEDDED_BYTES_MAX / (4 * dims)).unwrap_or(u32::MAX);
-        let form = Some(v1::filter::Form::Text(format!("`{}` is null", column.name)));
         let scroll = v1::ScrollRequest {
             database: collection.database.clone(),
             collection: collection.spec.name.clone(),
@@ -114,7 +118,7 @@ impl Service {
             cursor: request.cursor.clone(),
             columns: names.clone(),
             options: Some(v1::ReadOptions { timeout_ms: request.timeout_ms, ..Default::default() }),
-            filter: Some(v1::Filter { form, ..Default::default() }),
+            filter: Some(lacking(column, request.filter.clone())?),
             order_by: None,
             page_bytes: PAGE_BYTES_MAX,
         };
@@ -201,6 +205,15 @@ impl Page {
         let value = |kind| v1::Value { kind: Some(kind) };
         v1::RefusedText { id: Some(value(id)), key: key.map(value), reason }
     }
+}
+
+/// Narrows a filter to the rows that have no vector in a column.
+fn lacking(column: &Column, filter: Option<v1::Filter>) -> Result<v1::Filter> {
+    let mut text = format!("`{}` is null", column.name);
+    if let Some(filter) = &filter {
+        text += &format!(" and ({}\n)", convert::filter_in(filter.clone())?.expression.text());
+    }
+    Ok(v1::Filter { form: Some(v1::filter::Form::Text(text)), ..filter.unwrap_or_default() })
 }
 
 /// The named column, or else the only one with a model in which rows can lack a vector.

@@ -8,7 +8,7 @@ use arrow_array::{Array as _, ArrayRef};
 use std::borrow::Cow;
 use std::sync::Arc;
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, Selection, Write};
+use vicinal_engine::{Selection, Write};
 use vicinal_models::{Receipt, Refusals, Room};
 use vicinal_types::{
     Bitmap, Column, ColumnId, ColumnType, Embedding, Error, Result, ScalarValue, VectorInput,
@@ -66,7 +66,7 @@ impl Service {
         write: &mut Write,
     ) -> Result<Made> {
         let (mut made, collection) = (Made::default(), asking.collection);
-        let gaps = self.find_gaps(collection, write, &mut made)?;
+        let gaps = self.find_gaps(asking, write, &mut made)?;
         if gaps.is_empty() {
             return Ok(made);
         }
@@ -93,11 +93,12 @@ impl Service {
                     Some(None) | None => gap.embedded.push(row),
                 }
             }
-            let texts = Vec::from_iter(gap.embedded.iter().filter_map(|row| gap.text(*row)));
-            let texts = Vec::from_iter(texts.iter().map(|text| &**text));
-            if texts.is_empty() {
+            if gap.embedded.is_empty() || gap.is_put_off(asking) {
+                columns.leave_null(gap);
                 continue;
             }
+            let texts = Vec::from_iter(gap.embedded.iter().filter_map(|row| gap.text(*row)));
+            let texts = Vec::from_iter(texts.iter().map(|text| &**text));
             let (embedded, receipt) =
                 self.embed_texts(asking, gap.column, &texts, Refusals::Stop).await?;
             if let Some((at, reason)) = embedded.refused.first() {
@@ -119,10 +120,11 @@ impl Service {
     /// Finds the rows that lack a vector, and gives each a placeholder.
     fn find_gaps<'a>(
         &self,
-        collection: &'a CollectionHandle,
+        asking: Asking<'a>,
         write: &mut Write,
         made: &mut Made,
     ) -> Result<Vec<Gap<'a>>> {
+        let collection = asking.collection;
         let mut gaps = Vec::new();
         let Some(mut columns) = Columns::of(write) else { return Ok(gaps) };
         for (column, embed) in collection.spec.schema.embeddings() {
@@ -135,7 +137,9 @@ impl Service {
             made.rooms.push(self.models.reserve(count * gap.dim)?);
             columns.make_room(&gap);
             if !gap.embedded.is_empty() {
-                self.models.of_column(embed, object_of(collection))?;
+                if !gap.is_put_off(asking) {
+                    self.models.of_column(embed, object_of(collection))?;
+                }
                 gaps.push(gap);
             }
         }
@@ -233,6 +237,15 @@ impl<'a> Columns<'a> {
         self.nulls.extend((gap.blank.count() > 0).then(|| (id, gap.blank.clone())));
     }
 
+    /// Leaves the rows without a vector that are still to be embedded.
+    fn leave_null(&mut self, Gap { column, embedded, mut blank, .. }: Gap<'_>) {
+        for row in embedded {
+            blank.insert(row);
+        }
+        self.nulls.retain(|(given, _)| *given != column.id);
+        self.nulls.extend((blank.count() > 0).then_some((column.id, blank)));
+    }
+
     fn floats(&mut self, column: ColumnId) -> &mut [f32] {
         match self.vectors.iter_mut().find(|(id, _)| *id == column) {
             Some((_, VectorInput::Floats(elements))) => elements,
@@ -242,6 +255,11 @@ impl<'a> Columns<'a> {
 }
 
 impl Gap<'_> {
+    /// Whether the caller fills it later, by `Rows.Embed`.
+    fn is_put_off(&self, asking: Asking<'_>) -> bool {
+        asking.call.record().embeds_later && self.column.vector.nullable
+    }
+
     /// The text of a row, unless it is null or blank.
     fn text(&self, row: u32) -> Option<Cow<'_, str>> {
         Embedding::text(self.texts.iter().filter_map(|(given, default)| match given {
