@@ -9,6 +9,7 @@ import zlib
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.parse import unquote, urlsplit
+from urllib.request import Request, urlopen
 
 from qdrant_client import QdrantClient
 from qdrant_client.http import models
@@ -37,6 +38,23 @@ class Mock:
 
     def answer(self, route: str, body: Any, key: str | None) -> tuple[int, object]:
         raise NotImplementedError
+
+
+class ChromaCloud(Mock):
+    """A real Chroma behind a quota: a get without a limit has that of the quota."""
+
+    def __init__(self, behind: str, quota: int) -> None:
+        super().__init__()
+        self.behind, self.quota = behind, quota
+
+    def answer(self, route: str, body: Any, key: str | None) -> tuple[int, object]:
+        method, path = route.split()
+        if body.setdefault("limit", self.quota) > self.quota:
+            return 422, {"message": "Quota exceeded"}
+        sent = json.dumps(body).encode() if method == "POST" else None
+        request = Request(f"http://{self.behind}{path}", sent, {"content-type": "application/json"})
+        with urlopen(request) as answer:
+            return 200, json.load(answer)
 
 
 class Qdrant(Mock):

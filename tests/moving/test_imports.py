@@ -3,6 +3,7 @@
 import os
 import uuid
 
+import mocks
 import pytest
 from pymilvus import DataType, Function, FunctionType, MilvusClient
 from qdrant_client import QdrantClient, models
@@ -64,6 +65,15 @@ def test_keys_and_counts_are_checked(qdrant):
     said = vicinal(f"{load} --type payload=json", 1, VICINAL_FROM_KEY="s3cret")
     assert "the source has 2 rows, and the collection 1" in said
     assert exported("docs") == {1: {"vector": [1, 2], "payload": payload}}
+
+
+@pytest.mark.parametrize("quota", [50, 300])
+def test_all_rows_come_through_a_quota_of_chroma(chroma, quota):
+    name = f"quota{quota}"
+    vectors = {f"r{n}": [n, 1] for n in range(1000)}
+    chroma[0].create_collection(name, embedding_function=None).add(list(vectors), list(vectors.values()))
+    vicinal(f"import -c docs chroma://{mocks.ChromaCloud(chroma[1], quota).host}/{name}")
+    assert {key: row["embedding"] for key, row in exported("docs").items()} == vectors
 
 
 @pytest.mark.parametrize("key", [DataType.INT64, DataType.VARCHAR])

@@ -21,6 +21,13 @@ struct Page {
     metadatas: Option<Vec<Json>>,
 }
 
+/// The ids of a collection.
+struct Ids {
+    all: Vec<Json>,
+    /// The most that one answer had. Chroma Cloud cuts each answer to its quota, and does not say so.
+    page_rows_max: usize,
+}
+
 /// Describes a collection of Chroma, and reads its ids.
 ///
 /// # Errors
@@ -34,15 +41,16 @@ pub fn open_chroma(address: &Address, payload: Payload) -> Result<Database> {
     let PlainJson(described) = wait(rest.call(&format!("{all}/{name}"), &Value::Null))?.0;
     let id = escaped(described["id"].as_str().unwrap_or_default());
     let (get, count) = (format!("{all}/{id}/get"), format!("{all}/{id}/count"));
-    let ids = Arc::new(wait(rest.call::<Page>(&get, &json!({ "include": [] })))?.0.ids);
+    let counted = rest.clone();
+    let count =
+        move || -> Result<u64> { Ok(wait(patiently(|| counted.call(&count, &Value::Null)))?.0) };
+    let ids = Arc::new(wait(read_ids(&rest, &get, count()?))?);
     let text = |name| Field { scalar: Some(ScalarType::String), ..Field::untyped(name) };
     let vectors =
         Field { vectors: declared(&described), is_nullable: false, ..Field::untyped("embedding") };
     let fields =
         vec![text("id"), vectors, text("document"), text("uri"), Field::untyped("metadata")];
-    let header = Header { fields, rows: Some(ids.len() as u64), ..Header::default() };
-    let counted = rest.clone();
-    let count = move || Ok(wait(patiently(|| counted.call(&count, &Value::Null)))?.0);
+    let header = Header { fields, rows: Some(ids.all.len() as u64), ..Header::default() };
     let fetch = move |has_vectors: bool| {
         let (rest, get, ids) = (rest.clone(), get.clone(), Arc::clone(&ids));
         let include =
@@ -70,15 +78,31 @@ fn declared(described: &Value) -> Option<Declared> {
     Some(Declared { form: VectorForm::Dense, len, element: ElementType::F32, metric: Some(metric) })
 }
 
+/// Names no limit: one above the quota is refused, and a server without a quota sends all at once.
+async fn read_ids(rest: &Rest, path: &str, row_count: u64) -> Result<Ids> {
+    let mut ids = Ids { all: Vec::new(), page_rows_max: 0 };
+    while (ids.all.len() as u64) < row_count {
+        let body = json!({ "include": [], "offset": ids.all.len() });
+        let page = patiently(|| rest.call::<Page>(path, &body)).await?.0;
+        if page.ids.is_empty() {
+            break;
+        }
+        ids.page_rows_max = ids.page_rows_max.max(page.ids.len());
+        ids.all.extend(page.ids);
+    }
+    Ok(ids)
+}
+
 async fn read(
     rest: &Rest,
     path: &str,
-    mut ids: &[Json],
+    ids: &Ids,
     include: &[&str],
     pages: Sender<Record>,
 ) -> Result<()> {
     let mut rows = FIRST_ROWS;
-    while let Some(next @ [_, ..]) = ids.split_off(..rows.min(ids.len())) {
+    let mut left = ids.all.as_slice();
+    while let Some(next @ [_, ..]) = left.split_off(..rows.min(ids.page_rows_max).min(left.len())) {
         let body = json!({ "ids": next, "include": include });
         let (page, bytes) = patiently(|| rest.call::<Page>(path, &body)).await?;
         rows = next_rows(next.len(), bytes);
