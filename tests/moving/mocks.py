@@ -65,6 +65,7 @@ class Qdrant(Mock):
         super().__init__()
         self.local, self.limit, self.outages, self.uncounted = QdrantClient(":memory:"), 10**6, 0, 0
         self.key: str | None = None
+        self.allows_exact = True
 
     def answer(self, route: str, body: Any, key: str | None) -> tuple[int, object]:
         method, first, name, *rest = map(unquote, route.split("/"))
@@ -76,6 +77,8 @@ class Qdrant(Mock):
             case ["GET "]:
                 result = self.local.get_collection(name)
             case ["POST ", "points", "count"] if models.CountRequest(**body).exact:
+                if not self.allows_exact:
+                    return 400, {"status": {"error": "Bad request: Exact search disabled!"}}
                 result = models.CountResult(count=self.local.count(name).count + self.uncounted)
             case ["POST ", "points", "scroll"]:
                 asked, self.outages = models.ScrollRequest(**body), self.outages - 1

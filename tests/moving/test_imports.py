@@ -54,6 +54,11 @@ def test_named_vectors_mixed_ids_and_late_keys_come_along(qdrant, named):
     assert "already_there 1102" in vicinal(f"{named} --leave-out city")
 
 
+def test_strict_mode_needs_no_exact_count(qdrant, named):
+    qdrant.allows_exact, qdrant.limit = False, 300
+    assert "source_rows 1102  collection_rows 1102" in vicinal(f"{named} --leave-out city")
+
+
 def test_keys_and_counts_are_checked(qdrant):
     qdrant.local.create_collection("docs", models.VectorParams(size=2, distance="Dot"))
     payload = {f"k{n}": n for n in range(300)}

@@ -21,6 +21,13 @@ struct Qdrant {
     has_shard_keys: bool,
 }
 
+/// What a scroll fetches beside the ids.
+#[derive(Clone, Copy)]
+struct Parts {
+    has_payload: bool,
+    has_vectors: bool,
+}
+
 #[derive(Deserialize)]
 struct Answer<T> {
     result: T,
@@ -73,9 +80,9 @@ pub fn open_qdrant(address: &Address, payload: Payload) -> Result<Database> {
     header.fields.extend(has_shard_keys.then(|| Field::untyped("shard_key")));
     header.fields.push(Field::untyped("payload"));
     let qdrant = Qdrant { rest, path, vectors, has_shard_keys };
-    header.rows = Some(qdrant.count()?);
+    header.rows = qdrant.exact_count()?;
     let counted = qdrant.clone();
-    let fetch = move |has_vectors| Pages::start(|pages| qdrant.clone().scroll(has_vectors, pages));
+    let fetch = move |has_vectors| qdrant.pages(Parts { has_payload: true, has_vectors });
     let open = records::opener(header, payload, Arc::new(fetch));
     Ok(Database { name: address.to_string(), open, count: Box::new(move || counted.count()) })
 }
@@ -102,15 +109,37 @@ fn declared(params: &Value) -> Declared {
 }
 
 impl Qdrant {
-    fn count(&self) -> Result<u64> {
-        let (path, body) = (format!("{}/points/count", self.path), json!({ "exact": true }));
-        Ok(wait(patiently(|| self.rest.call::<Answer<Count>>(&path, &body)))?.0.result.count)
+    /// None if strict mode forbids it. An estimate could not show that rows are missing.
+    fn exact_count(&self) -> Result<Option<u64>> {
+        let path = format!("{}/points/count", self.path);
+        let body = json!({ "exact": true });
+        match wait(patiently(|| self.rest.call::<Answer<Count>>(&path, &body))) {
+            Err(error) if error.message.contains("Exact search disabled") => Ok(None),
+            answer => Ok(Some(answer?.0.result.count)),
+        }
     }
 
-    async fn scroll(self, has_vectors: bool, pages: Sender<Record>) -> Result<()> {
+    fn count(&self) -> Result<u64> {
+        if let Some(count) = self.exact_count()? {
+            return Ok(count);
+        }
+        let mut ids = self.pages(Parts { has_payload: false, has_vectors: false });
+        let mut count = 0;
+        while ids.next_row().map_err(Error::new)?.is_some() {
+            count += 1;
+        }
+        Ok(count)
+    }
+
+    fn pages(&self, parts: Parts) -> Pages<Record> {
+        Pages::start(|pages| self.clone().scroll(parts, pages))
+    }
+
+    async fn scroll(self, parts: Parts, pages: Sender<Record>) -> Result<()> {
+        let Parts { has_payload, has_vectors } = parts;
         let path = format!("{}/points/scroll", self.path);
         let mut body =
-            json!({ "limit": FIRST_ROWS, "with_payload": true, "with_vector": has_vectors });
+            json!({ "limit": FIRST_ROWS, "with_payload": has_payload, "with_vector": has_vectors });
         let mut rows_max = usize::MAX;
         loop {
             let (Answer { result: Page { points, next_page_offset } }, bytes) =
