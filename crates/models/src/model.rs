@@ -2,6 +2,7 @@
 
 mod calls;
 mod identity;
+mod protocol;
 mod sharing;
 
 use crate::answer::Vector;
@@ -10,6 +11,7 @@ use calls::Lane;
 use identity::Identity;
 use moka::policy::EvictionPolicy;
 use moka::sync::Cache;
+use protocol::Protocol;
 use sharing::Queue;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -36,6 +38,7 @@ pub struct Model {
     name: String,
     config: ModelConfig,
     endpoint: Endpoint,
+    protocol: Protocol,
     clock: Arc<dyn Clock>,
     /// Searches have their own calls and pauses, so that they never wait behind an import.
     rows: Lane,
@@ -139,6 +142,7 @@ impl Model {
         Ok(Self {
             name: name.to_owned(),
             endpoint: Endpoint::new(config, Arc::clone(&clock))?,
+            protocol: Protocol::of(config),
             clock,
             rows: Lane::new(config.max_calls),
             queries: Lane::new(query_calls),
@@ -308,10 +312,10 @@ impl Model {
         numbers: &[usize],
         sent: &(dyn Fn(usize) -> String + Sync),
     ) -> Result<Vec<Outcome>> {
-        let ModelConfig { batch_bytes, max_calls, .. } = self.config;
+        let batch_bytes = self.protocol().batch_bytes;
         let (mut running, mut outcomes, mut next) = (JoinSet::new(), Vec::new(), 0);
         loop {
-            while running.len() < max_calls && next < numbers.len() {
+            while running.len() < self.config.max_calls && next < numbers.len() {
                 let (mut batch, mut bytes) = (Vec::new(), 0);
                 for &number in numbers[next..].iter().take(self.batch_texts(terms.side)) {
                     let text = sent(number);

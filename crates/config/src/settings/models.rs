@@ -42,9 +42,9 @@ pub struct ModelConfig {
     pub row_fields: Map<String, Value>,
     /// A longer text is cut to this many bytes; 0: none is.
     pub cut_bytes: usize,
-    /// Texts of one call.
+    /// Texts of one call; 0: as many as suit its protocol.
     pub batch_texts: usize,
-    /// Bytes of the texts of one call. A longer text goes alone.
+    /// Bytes of the texts of one call; 0: as many as suit its protocol. A longer text goes alone.
     pub batch_bytes: usize,
     /// Calls at once for rows.
     pub max_calls: usize,
@@ -78,10 +78,8 @@ impl Default for ModelConfig {
             query_fields: Map::new(),
             row_fields: Map::new(),
             cut_bytes: 0,
-            // What text-embeddings-inference takes by default.
-            batch_texts: 32,
-            // Mistral takes 16,384 tokens, and most tokens have more than two bytes.
-            batch_bytes: 32 * 1024,
+            batch_texts: 0,
+            batch_bytes: 0,
             max_calls: 4,
             max_query_calls: 0,
             // A model on a busy CPU needs a second for each text.
@@ -157,8 +155,8 @@ impl ModelConfig {
         if self.cut_bytes > 0 {
             within("cut_bytes", self.cut_bytes, &(16..=limits::STRING_BYTES_MAX))?;
         }
-        within("batch_texts", self.batch_texts, &(1..=2_048))?;
-        within("batch_bytes", self.batch_bytes, &(1..=limits::MESSAGE_BYTES_MAX))?;
+        within("batch_texts", self.batch_texts, &(0..=2_048))?;
+        within("batch_bytes", self.batch_bytes, &(0..=limits::MESSAGE_BYTES_MAX))?;
         within("max_calls", self.max_calls, &(1..=1_024))?;
         within("max_query_calls", self.max_query_calls, &(0..=8_192))?;
         within("timeout_ms", self.timeout_ms, &(1..=HOUR_MS))?;
@@ -223,7 +221,7 @@ mod tests {
             ("url: 'http://h'", "whose model is empty"),
             ("url: 'http://h', model: m, key: secret", "key"),
             ("url: 'http://h', model: m, for: ['a/b/c']", "a scope is"),
-            ("url: 'http://h', model: m, batch_texts: 0", "batch_texts is 0"),
+            ("url: 'http://h', model: m, max_calls: 0", "max_calls is 0"),
             ("url: 'http://h', model: m, row_fields: { input: x }", "which the server sets"),
         ] {
             let error = parsed(settings).expect_err(settings);

@@ -59,7 +59,7 @@ impl Model {
             let age = self.clock.now().saturating_duration_since(since);
             texts << (age.as_secs() / SHRUNK_TIME.as_secs()).min(12)
         });
-        shrunk.unwrap_or(usize::MAX).min(self.config.batch_texts)
+        shrunk.unwrap_or(usize::MAX).min(self.protocol().batch_texts)
     }
 
     /// Waits for a free call. A search waits as long as a call may take. Rows keep their place for as
@@ -250,7 +250,7 @@ impl Model {
         body.extend(
             terms.question.as_deref().map(|question| ("query".to_owned(), question.into())),
         );
-        let name = if terms.question.is_some() { "documents" } else { "input" };
+        let name = self.protocol().texts_key;
         body.insert(name.to_owned(), texts.iter().map(|(_, text)| text.as_str()).collect());
         Value::Object(body).to_string().into_bytes()
     }

@@ -43,7 +43,7 @@ impl Model {
         };
         let (texts, answers): (Vec<_>, Vec<_>) = numbers.iter().map(wait).unzip();
         self.waiting.texts.lock().extend(texts);
-        for _ in 0..numbers.len().div_ceil(self.config.batch_texts).min(self.config.max_calls) {
+        for _ in 0..numbers.len().div_ceil(self.protocol().batch_texts).min(self.config.max_calls) {
             tokio::spawn(Arc::clone(self).serve(job));
         }
         let mut outcomes = Vec::new();
@@ -91,7 +91,7 @@ impl Model {
         while let Some(next) = texts.get(at).filter(|_| batch.len() < texts_max) {
             let fits = |first: &Waiting| {
                 (first.terms.dim, first.terms.fields) == (next.terms.dim, next.terms.fields)
-                    && bytes + next.text.len() <= self.config.batch_bytes
+                    && bytes + next.text.len() <= self.protocol().batch_bytes
             };
             if batch.first().is_none_or(fits) {
                 bytes += next.text.len();
