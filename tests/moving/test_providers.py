@@ -25,6 +25,17 @@ class Cohere(Mock):
         return 200, {"results": [{"index": at, "relevance_score": len(it)} for at, it in enumerate(texts)]}
 
 
+class TextEmbeddingsInference(Cohere):
+    def answer(self, route, body, key):
+        texts = body.get("texts", [])
+        self.calls.append(len(texts))
+        if "texts" not in body:
+            return 422, "Failed to deserialize the JSON body into the target type: missing field `texts`"
+        if len(texts) > 32:
+            return 413, {"error": f"batch size {len(texts)} > maximum allowed batch size 32"}
+        return 200, [{"index": at, "score": len(it)} for at, it in enumerate(texts)][::-1]
+
+
 @pytest.fixture
 def serve(monkeypatch):
     """Starts another server, with the model `m`. The file has 50 texts of 3.5 kB."""
@@ -50,3 +61,13 @@ def test_a_search_is_one_call_of_a_reranker_unless_a_setting_forbids(serve, sett
     vicinal("import -c docs docs.json --text body")
     assert [hit["id"] for hit in printed(SEARCH)] == [49, 48, 47]
     assert sorted(model.calls) == calls
+
+
+def test_text_embeddings_inference_reranks_without_a_setting(serve):
+    model = TextEmbeddingsInference()
+    serve(f"http://{model.host}/rerank")
+    vicinal("import -c docs docs.json --text body")
+    for _ in range(2):
+        model.calls.clear()
+        assert [hit["id"] for hit in printed(SEARCH)] == [49, 48, 47]
+    assert sorted(model.calls) == [18, 32]

@@ -69,6 +69,13 @@ struct Ranked {
     relevance_score: f32,
 }
 
+/// An item of the bare list that text-embeddings-inference answers.
+#[derive(Deserialize)]
+struct Scored {
+    index: usize,
+    score: f32,
+}
+
 #[derive(Deserialize)]
 struct Usage {
     total_tokens: u64,
@@ -107,8 +114,8 @@ impl Shape {
 
     /// Each score is a vector of one element.
     fn read_scores(self, body: &[u8]) -> Result<Answer, String> {
-        let Ranking { mut results, usage } = serde_json::from_slice(body)
-            .map_err(|_| "no JSON with `results` of `index` and `relevance_score`")?;
+        let Ranking { mut results, usage } = ranking(body)
+            .map_err(|_| "no JSON with `results` of `index` and `relevance_score`, nor a list of `index` and `score`")?;
         results.sort_unstable_by_key(|ranked| ranked.index);
         if !results.iter().map(|ranked| ranked.index).eq(0..self.count) {
             return Err(format!(
@@ -141,6 +148,15 @@ impl Shape {
         }
         Ok(elements.into())
     }
+}
+
+fn ranking(body: &[u8]) -> serde_json::Result<Ranking<'_>> {
+    if !body.trim_ascii_start().starts_with(b"[") {
+        return serde_json::from_slice(body);
+    }
+    let scores: Vec<Scored> = serde_json::from_slice(body)?;
+    let ranked = |of: Scored| Ranked { index: of.index, relevance_score: of.score };
+    Ok(Ranking { results: scores.into_iter().map(ranked).collect(), usage: None })
 }
 
 fn tokens(usage: Option<&RawValue>) -> u64 {

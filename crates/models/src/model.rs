@@ -11,6 +11,7 @@ use calls::Lane;
 use identity::Identity;
 use moka::policy::EvictionPolicy;
 use moka::sync::Cache;
+use parking_lot::Mutex;
 use protocol::Protocol;
 use sharing::Queue;
 use std::collections::HashMap;
@@ -38,7 +39,8 @@ pub struct Model {
     name: String,
     config: ModelConfig,
     endpoint: Endpoint,
-    protocol: Protocol,
+    /// Guards what the endpoint is known to speak. Rank: a leaf.
+    protocol: Mutex<Protocol>,
     clock: Arc<dyn Clock>,
     /// Searches have their own calls and pauses, so that they never wait behind an import.
     rows: Lane,
@@ -142,7 +144,7 @@ impl Model {
         Ok(Self {
             name: name.to_owned(),
             endpoint: Endpoint::new(config, Arc::clone(&clock))?,
-            protocol: Protocol::of(config),
+            protocol: Mutex::new(Protocol::of(config)),
             clock,
             rows: Lane::new(config.max_calls),
             queries: Lane::new(query_calls),

@@ -129,6 +129,7 @@ impl Model {
             outcome = self.attempts(&terms, &text).await?;
         }
         outcome.map(|mut vectors| vectors.swap_remove(0)).map_err(|reason| {
+            self.forget_protocol();
             Error::unavailable(format!(
                 "{reason}; it refuses any text, so check its key_file and fields"
             ))
@@ -158,7 +159,11 @@ impl Model {
             } else if !wait.max(quiet).is_zero() {
                 sleep(wait.max(quiet)).await;
             }
-            let (error, asked) = match self.paid_call(terms, texts).await {
+            let mut outcome = self.paid_call(terms, texts).await;
+            if matches!(&outcome, Err(Failure::Refused(what)) if self.learn_protocol(what)) {
+                outcome = self.paid_call(terms, texts).await;
+            }
+            let (error, asked) = match outcome {
                 Ok(vectors) => return Ok(Ok(vectors)),
                 Err(Failure::Refused(what)) => return Ok(Err(self.said(&what))),
                 Err(Failure::Wrong(what)) => {

@@ -21,6 +21,10 @@ const EMBEDDINGS: Protocol =
 const RERANK: Protocol =
     Protocol { texts_key: "documents", batch_texts: 100, batch_bytes: 1 << 20 };
 
+/// The reranker of text-embeddings-inference, and its words for a call in Cohere's form.
+const RERANK_TEXTS: Protocol = Protocol { texts_key: "texts", batch_texts: 32, ..RERANK };
+const LACKS_TEXTS: &str = "missing field `texts`";
+
 impl Protocol {
     /// The one that the URL suggests.
     pub(super) fn of(config: &ModelConfig) -> Self {
@@ -31,12 +35,26 @@ impl Protocol {
 impl Model {
     /// Its protocol, with the sizes that the settings name.
     pub(super) fn protocol(&self) -> Protocol {
-        let usual = self.protocol;
+        let usual = *self.protocol.lock();
         let chosen = |setting: usize, default: usize| if setting == 0 { default } else { setting };
         Protocol {
             batch_texts: chosen(self.config.batch_texts, usual.batch_texts),
             batch_bytes: chosen(self.config.batch_bytes, usual.batch_bytes),
             ..usual
         }
+    }
+
+    /// Takes up the protocol that a refusal asks for, and says whether it asks for one.
+    pub(super) fn learn_protocol(&self, refusal: &str) -> bool {
+        let wants_texts = refusal.contains(LACKS_TEXTS) && self.config.is_reranker();
+        if wants_texts {
+            *self.protocol.lock() = RERANK_TEXTS;
+        }
+        wants_texts
+    }
+
+    /// Goes back to the protocol of the URL, since another program may answer there now.
+    pub(super) fn forget_protocol(&self) {
+        *self.protocol.lock() = Protocol::of(&self.config);
     }
 }

@@ -85,13 +85,14 @@ impl Model {
 
     /// Takes the oldest text, and those that fit into its call.
     fn next_batch(&self) -> Vec<Waiting> {
+        let bytes_max = self.protocol().batch_bytes;
         let (texts_max, mut texts) = (self.batch_texts(Side::Queries), self.waiting.texts.lock());
         texts.retain(|of| !of.reply.is_closed());
         let (mut batch, mut bytes, mut at) = (Vec::<Waiting>::new(), 0, 0);
         while let Some(next) = texts.get(at).filter(|_| batch.len() < texts_max) {
             let fits = |first: &Waiting| {
                 (first.terms.dim, first.terms.fields) == (next.terms.dim, next.terms.fields)
-                    && bytes + next.text.len() <= self.protocol().batch_bytes
+                    && bytes + next.text.len() <= bytes_max
             };
             if batch.first().is_none_or(fits) {
                 bytes += next.text.len();
