@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from mocks import Mock
-from systems import printed, serving, vicinal
+from systems import printed, serving, started, vicinal
 
 SEARCH = "search -c docs --text dog --rerank m -k 3 --json"
 
@@ -34,6 +34,13 @@ class TextEmbeddingsInference(Cohere):
         if len(texts) > 32:
             return 413, {"error": f"batch size {len(texts)} > maximum allowed batch size 32"}
         return 200, [{"index": at, "score": len(it)} for at, it in enumerate(texts)][::-1]
+
+
+class Limited(Mock):
+    """It asks for a pause that is longer than a request may take."""
+
+    def answer(self, route, body, key):
+        return 429, {"error": {"message": "quota", "details": [{"retryDelay": "35s"}]}}
 
 
 @pytest.fixture
@@ -71,3 +78,9 @@ def test_text_embeddings_inference_reranks_without_a_setting(serve):
         model.calls.clear()
         assert [hit["id"] for hit in printed(SEARCH)] == [49, 48, 47]
     assert sorted(model.calls) == [18, 32]
+
+
+def test_an_import_waits_for_its_model_to_create_the_collection(serve):
+    serve(f"http://{Limited().host}/v1")
+    with started("import -c docs docs.json --embed m --embed-from body") as load:
+        load.says("waiting")

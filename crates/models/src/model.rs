@@ -239,8 +239,8 @@ impl Model {
     ///
     /// # Errors
     /// Those of [`rows`](Self::rows).
-    pub async fn dim(self: &Arc<Self>) -> Result<usize> {
-        Ok(self.probe(&Terms::new(Side::Rows, Duration::MAX)).await?.len())
+    pub async fn dim(self: &Arc<Self>, time_left: Duration) -> Result<usize> {
+        Ok(self.probe(&Terms::new(Side::Rows, time_left)).await?.len())
     }
 
     async fn embed(self: &Arc<Self>, job: Job<'_>, terms: Terms) -> Result<Embedded> {
