@@ -1,5 +1,6 @@
 //! The clients of a bucket at Amazon, Google or Azure, set up by variables of the environment.
 
+mod connection_string;
 mod credentials;
 mod settings;
 
@@ -45,6 +46,8 @@ pub(crate) fn clients(
 ) -> Result<Pair<Arc<dyn ObjectStore>>, String> {
     // There is one provider per process, and it may already be installed.
     let _installed = rustls::crypto::ring::default_provider().install_default();
+    let all = [variables.to_vec(), connection_string::variables(url, variables)?].concat();
+    let variables = all.as_slice();
     let ways = |prefix| ways(variables, prefix, part_time, attempts);
     let built = match url.scheme() {
         "gs" => settings::check_other(url, variables, "GOOGLE_")
@@ -114,6 +117,19 @@ fn azure(url: &Url, ways: Ways) -> Built {
 mod tests {
     use super::*;
     use object_store::ClientConfigKey::Timeout;
+    use std::io::Write as _;
+
+    #[test]
+    fn federated_credentials_of_google_are_refused_by_name() {
+        let mut file = tempfile::NamedTempFile::new().expect("a file");
+        file.write_all(br#"{"type": "external_account"}"#).expect("room for it");
+        let url = Url::parse("gs://test").expect("a URL");
+        for name in ["GOOGLE_APPLICATION_CREDENTIALS", "GOOGLE_SERVICE_ACCOUNT"] {
+            let variables = [(name.to_owned(), file.path().display().to_string())];
+            let fault = clients(&url, &variables, Duration::from_secs(1), None).expect_err(name);
+            assert!(fault.contains("of type external_account"), "{fault}");
+        }
+    }
 
     #[test]
     fn parts_have_time_on_slow_links_unless_the_user_says_how_long() {

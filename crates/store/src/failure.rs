@@ -23,6 +23,7 @@ const ARCHIVED: &str =
     "the object is archived; restore it, and let no lifecycle rule archive others";
 const NO_CREDENTIALS: &str =
     "the server's environment has no credentials, and the machine's metadata service gives none";
+const GOOGLE_TYPES: &str = "Google's credentials of type external_account or impersonated_service_account are not supported; give the key of a service account, or none on Google's machines";
 
 /// Words in an error's text, each with the kind that they decide. The first that is found counts.
 const KINDS: [(&str, ErrorKind); 16] = [
@@ -45,7 +46,9 @@ const KINDS: [(&str, ErrorKind); 16] = [
 ];
 
 /// Words in an error's text, each with the way out.
-const WAYS_OUT: [(&str, &str); 8] = [
+const WAYS_OUT: [(&str, &str); 10] = [
+    ("expected `service_account` or `authorized_user`", GOOGLE_TYPES),
+    ("missing field `private_key`", GOOGLE_TYPES),
     ("InvalidObjectState", ARCHIVED),
     ("BlobArchived", ARCHIVED),
     ("ExpiredToken", "the server's credentials have expired; renew them"),

@@ -166,3 +166,22 @@ fn real_s3_keeps_the_contract() {
     refused(stranger.list("ranges", &never), ErrorKind::Denied, "SignatureDoesNotMatch");
     refused(open("s3://none/a", "testtest").get("a", &never), ErrorKind::Denied, "NoSuchBucket");
 }
+
+#[test]
+fn a_connection_string_of_azure_signs_requests() {
+    let mut server = Scripted::serving(|request| {
+        let has_key = request.header("authorization").is_some_and(|it| it.contains("SharedKey a:"));
+        let is_signed = has_key || request.line.contains("sig=s");
+        http(if is_signed { 404 } else { 403 }, "").map(String::into_bytes)
+    });
+    for secret in ["AccountName=a;AccountKey=aw==", "SharedAccessSignature=sv=1&sig=s"] {
+        let text = format!("BlobEndpoint={}/a;{secret}", server.endpoint);
+        let variables = scripted::owned(&[
+            ("AZURE_STORAGE_CONNECTION_STRING", &text),
+            ("AZURE_MSI_ENDPOINT", &server.endpoint),
+            ("AZURE_ALLOW_HTTP", "true"),
+        ]);
+        server.options = ObjectsOptions { variables, ..ObjectsOptions::new("az://test/prefix") };
+        refused(server.open().get("none", &Cancel::never()), ErrorKind::NotFound, "");
+    }
+}
