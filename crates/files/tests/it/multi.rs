@@ -188,6 +188,22 @@ fn a_row_of_json_is_not_taken_for_a_page_of_vectors() {
 }
 
 #[test]
+fn a_line_with_any_value_of_its_own_is_one_row() {
+    for (members, row_count) in [
+        (r#""url": "u""#, 3),
+        (r#""nr": 7, "model": "m""#, 3),
+        (r#""metadata": {"a": 1}"#, 3),
+        (r#""page_url": "u", "tags": ["a"]"#, 3),
+        (r#""model": "m", "total_duration": 5, "prompt_eval_count": 2"#, 6),
+        (r#""page": 1, "error": null"#, 6),
+        (r#""url": "u", "chunks": ["a", "b"]"#, 6),
+    ] {
+        let line = format!("{{{members}, \"embeddings\": [[0.5, 1, 2], [3, 4, 5]]}}\n");
+        assert_eq!(text(line.repeat(3)).rows.len(), row_count, "{members}");
+    }
+}
+
+#[test]
 fn a_wrong_list_is_a_bad_row_with_its_reason() {
     let many = format!("{:?}", vec![[1, 2]; 4_097]);
     for (list, reason) in [

@@ -1,7 +1,7 @@
 //! Looks through the start of a document for the list or object that holds its rows.
 
 use super::syntax::{
-    first_of_list, first_value, holds_vector, is_numbers, is_vector, items, pairs,
+    first_of_list, first_value, holds_vector, is_numbers, is_vector, is_whole, items, pairs,
 };
 use crate::names::{ID, is_dimension, suggests_vectors};
 
@@ -17,6 +17,29 @@ const ANSWER_KEYS: [&str; 5] = ["texts", "usage", "object", "meta", "response_ty
 /// Keys whose strings belong to one row, even if they are a single word.
 const TEXT_KEYS: [&str; 8] =
     ["text", "content", "contents", "title", "passage", "docid", "doc_id", "uuid"];
+
+/// Words in the keys that describe a page of rows or its making, as in Ollama's `total_duration`.
+const PAGE_WORDS: [&str; 19] = [
+    "batch",
+    "count",
+    "created",
+    "cursor",
+    "dim",
+    "dimension",
+    "dimensions",
+    "dtype",
+    "duration",
+    "limit",
+    "model",
+    "next",
+    "offset",
+    "shape",
+    "size",
+    "status",
+    "time",
+    "tokens",
+    "total",
+];
 
 /// The keys and values of an object. The last value may be cut off.
 pub(super) type Pairs<'a> = [(String, &'a str)];
@@ -48,17 +71,30 @@ pub(super) fn find(top: &Pairs<'_>, next: Option<&str>) -> Option<(Holder, Vec<S
     search.within(("", top), next, 0)
 }
 
-/// Whether a document is a row if others follow it: by its id, or by a text of its own beside a
+/// Whether a document is a row if others follow it: by its id, or by a value of its own beside a
 /// list of vectors.
 pub(super) fn is_line(top: &Pairs<'_>) -> bool {
     let is_text = |(key, value): &(String, &str)| {
         value.starts_with('"') && (value.contains(' ') || TEXT_KEYS.contains(&&*key.to_lowercase()))
     };
     let is_of_page = |key: &str| key == "ids" || ANSWER_KEYS.contains(&key);
+    let vectors = top.iter().find(|(key, value)| suggests_vectors(key) && is_vectors(value));
     may_be_row(top)
-        || top.iter().any(is_text)
-            && top.iter().any(|(key, value)| suggests_vectors(key) && is_vectors(value))
-            && top.iter().all(|(key, _)| !is_of_page(key))
+        || top.iter().all(|(key, _)| !is_of_page(key))
+            && vectors.is_some_and(|(_, list)| top.iter().any(is_text) || has_own_value(top, list))
+}
+
+/// Whether a document has a value that a page would lose, and no list with an item for each vector.
+fn has_own_value(top: &Pairs<'_>, vectors: &str) -> bool {
+    let len = |list: &str| items(list, 0..list.len()).count();
+    let may_be_column =
+        |value: &str| value.starts_with('[') && (!is_whole(vectors) || len(value) == len(vectors));
+    let describes_page = |key: &str| {
+        key == "page" || key.to_lowercase().split(['_', '-']).any(|word| PAGE_WORDS.contains(&word))
+    };
+    let others = || top.iter().filter(|(key, value)| !suggests_vectors(key) && *value != "null");
+    others().any(|(key, _)| !describes_page(key))
+        && !others().any(|(key, value)| key != "shape" && may_be_column(value))
 }
 
 /// Whether a document has an id, and is not the answer of a service.

@@ -4,7 +4,7 @@ use super::cursor::{Cursor, Outlined};
 use super::exported::is_document;
 use super::holder::{self, Holder, Pairs, is_vectors};
 use super::joining::Batch;
-use super::syntax::{Scanner, first_of_list, first_value, is_numbers, is_remark, members, pairs};
+use super::syntax::{first_of_list, first_value, is_numbers, is_remark, is_whole, members, pairs};
 use crate::error::{FileError, Result, listed, shown};
 use crate::input::text::Text;
 use crate::names::{ID, VECTOR, suggests_vectors};
@@ -162,10 +162,6 @@ fn are_rows(text: Open<'_>) -> Result<bool> {
 /// Whether this is a row of our own export, whose documents may look like anything.
 fn is_exported(row: &str) -> bool {
     members(row, 0..row.len()).found.iter().any(|member| is_document(row, member))
-}
-
-fn is_whole(value: &str) -> bool {
-    Scanner::default().end(value.as_bytes()).is_some()
 }
 
 fn no_objects() -> FileError {

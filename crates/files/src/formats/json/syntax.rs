@@ -167,6 +167,11 @@ pub(super) fn cell(text: &str) -> Cell<'_> {
     }
 }
 
+/// Whether a value is not cut off.
+pub(super) fn is_whole(value: &str) -> bool {
+    Scanner::default().end(value.as_bytes()).is_some()
+}
+
 /// The first character within a list.
 pub(super) fn first_of_list(text: &str) -> Option<char> {
     text.strip_prefix('[')?.trim_start().chars().next()
