@@ -43,7 +43,7 @@ pub struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The queries, as JSON Lines.
+    /// The queries, as JSON Lines, JSON, CSV, Parquet or another format of `import`.
     #[arg(value_name = "FILE")]
     queries: PathBuf,
 

@@ -32,6 +32,7 @@ mod source;
 mod layout;
 mod matrix;
 mod parquet_writer;
+mod queries;
 mod reader;
 mod repeats;
 mod xlsx_writer;
@@ -47,6 +48,7 @@ pub use layout::{
 pub use matrix::{Matrix, Role, VectorFile};
 pub use options::{Arrangement, Decimal, Format, Quote, ReadOptions};
 pub use parquet_writer::ParquetWriter;
+pub use queries::{QueryRow, read_queries};
 pub use reader::{Batch, Chunk, ChunkSize, Reader};
 pub use repeats::Repeats;
 pub use source::Source;

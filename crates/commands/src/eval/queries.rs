@@ -1,46 +1,36 @@
 //! The file of labelled queries.
 
-use serde::Deserialize;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::path::Path;
+use vicinal_files::{QueryRow, read_queries};
 use vicinal_terminal::failure::Failure;
-use vicinal_types::PlainJson;
 
 /// A query, with the rows that should be found.
 pub(super) struct Labelled {
-    pub(super) line: usize,
+    /// In a file without lines, its row. Both count from 1.
+    pub(super) line: u64,
     pub(super) text: Option<String>,
     pub(super) vector: Option<Value>,
     /// The grades above 0, by id.
     pub(super) relevant: HashMap<String, f64>,
 }
 
-#[derive(Deserialize)]
-struct Line {
-    #[serde(alias = "query", alias = "question")]
-    text: Option<String>,
-    vector: Option<PlainJson>,
-    #[serde(default)]
-    relevant: PlainJson,
-}
-
 /// With `needs_labels`, the queries without a relevant row are left out.
 pub(super) fn read(path: &Path, needs_labels: bool) -> Result<Vec<Labelled>, Failure> {
-    let (text, mut queries) = (
-        vicinal_files::read_text(path, None).map_err(|error| Failure::file(path, error))?,
-        Vec::new(),
-    );
-    for (line, json) in (1..).zip(text.lines()).filter(|(_, json)| !json.trim().is_empty()) {
-        let wrong =
-            |reason: &dyn std::fmt::Display| Failure::file(path, format!("line {line}: {reason}"));
-        let Line { text, vector, relevant } = serde_json::from_str(json).map_err(|error| {
-            wrong(&format!("it is no object with `text` and `relevant`: {error}"))
+    let mut queries = Vec::new();
+    for QueryRow { place, text, vector, relevant } in read_queries(path)? {
+        let relevant = grades(relevant.unwrap_or_default()).ok_or_else(|| {
+            Failure::new(format!(
+                "{place}: `relevant` is a list of ids, or an object with a grade for each"
+            ))
         })?;
-        let relevant = grades(relevant.0).ok_or_else(|| {
-            wrong(&"`relevant` is a list of ids, or an object with a grade for each")
-        })?;
-        queries.push(Labelled { line, text, vector: vector.map(|json| json.0), relevant });
+        queries.push(Labelled {
+            line: place.line.unwrap_or(place.row + 1),
+            text,
+            vector,
+            relevant,
+        });
     }
     let count = queries.len();
     queries.retain(|query| !needs_labels || !query.relevant.is_empty());
@@ -67,6 +57,8 @@ fn grades(given: Value) -> Option<HashMap<String, f64>> {
         Value::Array(ids) => ids.into_iter().map(one).collect::<Option<_>>()?,
         Value::Object(grades) => grades
             .into_iter()
+            // A struct of Parquet has the keys of all rows.
+            .filter(|(_, grade)| !grade.is_null())
             .map(|(id, grade)| Some((id, grade.as_f64()?)))
             .collect::<Option<_>>()?,
         Value::Bool(_) | Value::Number(_) | Value::String(_) => [one(given)?].into(),

@@ -68,3 +68,22 @@ fn eval_judges_each_way_by_the_labels() {
     assert_eq!(desk.json("eval -c c q.jsonl --tree t.yaml --against d")[1]["difference"], -1.0);
     desk.put("q.jsonl", "{\"text\":\"dog\"}\n").refuses("eval -c c q.jsonl", "relevant");
 }
+
+#[test]
+fn eval_reads_queries_as_an_import_reads_rows() {
+    let desk = Desk::loaded();
+    for (name, content) in [
+        ("q.json", r#"[{"text": "sleeping", "vector": [1, 0], "relevant": [2]}]"#),
+        ("q.json", r#"{"data": [{"query": "sleeping", "vector": [1, 0], "relevant": {"2": 1}}]}"#),
+        ("q.csv", "Question,vector,relevant\nsleeping,\"[1, 0]\",2\n"),
+        ("q.csv", "text,vector,relevant\nsleeping,[1. 0.],\"2, 99\"\n"),
+        ("q.tsv", "text\tvector\trelevant\nsleeping\t[1, 0]\t['2', '99']\n"),
+        ("q.tsv", "text\tvector\trelevant\nsleeping\t[1, 0]\t{'2': 3}\n"),
+    ] {
+        desk.put(name, content);
+        let ways = desk.json(&format!("eval -c c {name}"));
+        let of = |way: &str| ways.iter().find(|of| of["way"] == way).expect(way);
+        assert_eq!([&of("words")["mrr"], &of("vectors")["mrr"]], [1.0, 0.5], "{content}");
+    }
+    desk.put("q.csv", "prompt,relevant\ndog,2\n").refuses("eval -c c q.csv", "`prompt`");
+}
