@@ -2,15 +2,17 @@
 # Measures the first copy of a table of Postgres, and a sync under changes, kills and migrations. Run
 # nothing else meanwhile.
 #
-#   benches/postgres.sh [copy] [lag]
+#   benches/postgres.sh [copy] [log] [migration] [pooler] [outage] [lag]
 #
-# ROWS, RATE and KILLS change the load. Postgres comes as for tests/moving/check.sh.
+# ROWS, RATE and KILLS change the load. BEFORE names another build, whose first copy is timed too.
+# Postgres comes as for tests/moving/check.sh.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=benches/stage.sh
 source benches/stage.sh
 need_vicinal
-(($#)) || set -- copy lag
+(($#)) || set -- copy log migration pooler outage lag
+deploy/install-deps.sh --pooler
 python=$(deploy/python-env.sh python-moving tests/moving/requirements.txt)
 printf '%s, %s rows\n\n| measured | value |\n|---|---|\n' "$(setting)" "${ROWS:=1000000}"
 ROWS=$ROWS VICINAL_PROGRAM=$(realpath "$vicinal") PYTHONPATH=tests/moving "$python/bin/python" -B benches/postgres.py "$@"

@@ -32,7 +32,7 @@ def server(model):
 @pytest.fixture(autouse=True)
 def empty(server, model, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    model.texts, model.is_down = [], False
+    model.reset()
     for collection in printed("list --json"):
         vicinal(f"drop -c {collection['collection']} --yes")
 
@@ -55,6 +55,16 @@ def sql(postgres):
         postgres(f"DROP PUBLICATION {name}")
     postgres("DROP TABLE IF EXISTS docs, articles, other CASCADE")
     return postgres
+
+
+@pytest.fixture
+def line(sql):
+    """The command of a sync that has copied 50 rows."""
+    sql("""CREATE TABLE docs (id int PRIMARY KEY, body text, n int); CREATE TABLE other (n int);
+        INSERT INTO docs SELECT n, 'text ' || n, n FROM generate_series(1, 50) n""")
+    line = f"sync --from {sql.url} --table docs -c docs --text body --embed mini"
+    vicinal(f"{line} --once")
+    return line
 
 
 @pytest.fixture

@@ -5,6 +5,7 @@ import os
 import select
 import socket
 import threading
+import time
 import zlib
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
@@ -108,11 +109,22 @@ class Model(Mock):
 
     def __init__(self) -> None:
         super().__init__()
+        self.reset()
+
+    def reset(self) -> None:
         self.texts: list[str] = []
         self.is_down = False
+        self.delay_s = 0.0
+        # Calls with this text wait until it is another.
+        self.held: str | None = None
+        self.is_holding = False
 
     def answer(self, route: str, body: Any, key: str | None) -> tuple[int, object]:
         texts = body["input"]
+        time.sleep(self.delay_s)
+        while self.held in texts:
+            self.is_holding = True
+            time.sleep(0.02)
         if self.is_down or "poison" in texts:
             return 503 if self.is_down else 400, {"error": {"message": "no"}}
         self.texts += [text for text in texts if text.startswith("text")]

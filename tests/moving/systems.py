@@ -17,8 +17,9 @@ from typing import Any
 import psycopg
 
 PROGRAM = os.environ["VICINAL_PROGRAM"]
-PG_BIN = os.environ.get("PG_BIN")
-PATIENCE_S = 600
+PG_BIN = {18: os.environ.get("PG_BIN"), 13: os.environ.get("PG_BIN_13")}
+PACKAGES = {18: "postgresql=18 pgvector=0.8", 13: "postgresql=13"}
+PATIENCE_S = int(os.environ.get("PATIENCE_S", "600"))
 # Nothing of the caller's may point a command at another server.
 for variable in list(os.environ):
     if variable.startswith(("VICINAL", "PG")) or variable.lower().endswith("_proxy"):
@@ -110,7 +111,8 @@ def serving(**settings: str) -> Iterator[Process]:
     """The server that all commands then talk to."""
     with tempfile.TemporaryDirectory() as folder:
         os.environ["VICINAL_ADDRESS"] = address = f"127.0.0.1:{free_port()}"
-        settings |= {"SERVER__ADDRESS": address, "HTTP__ADDRESS": "127.0.0.1:0", "STORAGE__DIRECTORY": folder}
+        settings |= {"SERVER__ADDRESS": address, "STORAGE__DIRECTORY": folder}
+        settings.setdefault("HTTP__ADDRESS", "127.0.0.1:0")
         with started("serve", **{f"VICINAL_{key}": value for key, value in settings.items()}) as server:
             server.says(" serves ")
             yield server
@@ -119,17 +121,17 @@ def serving(**settings: str) -> Iterator[Process]:
 class Postgres:
     """It trusts the user postgres, and asks all others for a password."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, release: int = 18) -> None:
         self.folder, self.port = folder, free_port()
-        self.programs = Path(PG_BIN or folder / "programs" / "bin")
+        self.programs = Path(PG_BIN[release] or folder / "programs" / "bin")
         self.url = f"postgres://postgres@127.0.0.1:{self.port}/postgres"
         # It refuses to run as root, whose folders nobody else may enter.
         self.user = "nobody" if os.geteuid() == 0 else None
         if self.user:
             shutil.chown(folder, self.user)
-        if not PG_BIN:
+        if not PG_BIN[release]:
             assert shutil.which("micromamba"), "install micromamba, or name PostgreSQL's programs in PG_BIN"
-            install = "micromamba create -yq --override-channels -c conda-forge postgresql=18 pgvector=0.8 -p"
+            install = f"micromamba create -yq --override-channels -c conda-forge {PACKAGES[release]} -p"
             subprocess.run([*install.split(), self.programs.parent], check=True)
         self.run("initdb -D data -U postgres -A trust -E UTF8 --no-locale --no-sync")
         # The ids of its transactions have wrapped around, as those of a busy server have.
@@ -168,12 +170,34 @@ class Postgres:
 
 
 @contextmanager
-def postgres() -> Iterator[Postgres]:
+def postgres(release: int = 18) -> Iterator[Postgres]:
     with tempfile.TemporaryDirectory() as folder:
-        sql = Postgres(Path(folder))
+        sql = Postgres(Path(folder), release)
         sql.run(f"pg_ctl start -D data -l log -t {PATIENCE_S}")
         try:
-            sql("CREATE EXTENSION vector")
+            if "pgvector" in PACKAGES[release]:
+                sql("CREATE EXTENSION vector")
             yield sql
         finally:
             sql.run("pg_ctl stop -D data -m immediate")
+
+
+@contextmanager
+def pooler(sql: Postgres, connections: int) -> Iterator[str]:
+    """The URL of a PgBouncer in transaction mode."""
+    port = free_port()
+    settings = sql.folder / "pgbouncer.ini"
+    settings.write_text(
+        f"[databases]\npostgres = host=127.0.0.1 port={sql.port} user=postgres\n"
+        f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n"
+        f"pool_mode = transaction\ndefault_pool_size = {connections}\n"
+    )
+    with Process("/usr/sbin/pgbouncer", *(["-u", sql.user] if sql.user else []), str(settings)) as process:
+        process.until(lambda: is_open(port))
+        yield sql.url.replace(str(sql.port), str(port))
+
+
+def is_equal(sql: Postgres) -> bool:
+    """Whether the collection `docs` has the rows of that table, each with a vector."""
+    ours = [(key, row["body"], row["n"], bool(row["vector"])) for key, row in exported("docs").items()]
+    return sorted(ours) == sql("SELECT id, body, n, body <> '' FROM docs ORDER BY id")

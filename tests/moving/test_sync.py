@@ -3,24 +3,10 @@
 import random
 import re
 import threading
-from pathlib import Path
 
+import psycopg
 import pytest
-from systems import exported, started, until, vicinal
-
-
-@pytest.fixture
-def line(sql):
-    sql("""CREATE TABLE docs (id int PRIMARY KEY, body text, n int); CREATE TABLE other (n int);
-        INSERT INTO docs SELECT n, 'text ' || n, n FROM generate_series(1, 50) n""")
-    line = f"sync --from {sql.url} --table docs -c docs --text body --embed mini"
-    vicinal(f"{line} --once")
-    return line
-
-
-def is_equal(sql):
-    ours = [(key, row["body"], row["n"]) for key, row in exported("docs").items()]
-    return sorted(ours) == sql("SELECT id, body, n FROM docs ORDER BY id")
+from systems import exported, is_equal, started, until, vicinal
 
 
 def test_changes_that_log_no_rows_arrive_and_embed_nothing_again(sql, line, model):
@@ -73,16 +59,15 @@ def test_a_commit_that_waits_for_a_standby_is_not_lost(sql, line, bug):
     assert is_equal(sql) != bool(bug)
 
 
-@pytest.mark.parametrize("bug", ["", "early-advance"])
-def test_a_kill_before_the_acknowledgement_loses_nothing(sql, line, model, bug):
+@pytest.mark.parametrize("flags", ["", "--stop-at-bad"])
+def test_a_kill_before_the_acknowledgement_loses_nothing(sql, line, model, flags):
     model.is_down = True
     sql("UPDATE docs SET body = 'text anew' WHERE id = 1")
-    with started(line, VICINAL_PLANTED=bug) as sync:
+    with started(f"{line} {flags}") as sync:
         sync.says("waiting")
-    vicinal(f"{line} --check", 1)
+    assert not is_equal(sql)
     model.is_down = False
-    vicinal(f"{line} --once")
-    assert is_equal(sql) != bool(bug)
+    assert "comparing" not in vicinal(f"{line} --once") and is_equal(sql)
 
 
 def test_kills_of_all_three_leave_equal_rows(sql, line, server):
@@ -135,26 +120,82 @@ def test_a_truncate_can_be_undone_and_check_sees_that(sql, line):
 
 
 @pytest.mark.parametrize("body", ["'poison'", "repeat('x', 5000000)"])
-def test_a_refused_row_is_named_and_stops_the_sync(sql, line, body):
+def test_flags_stop_at_a_refused_row_or_leave_it_out(sql, line, body):
     sql(f"UPDATE docs SET n = 0, body = CASE id WHEN 7 THEN {body} ELSE body END")
-    assert re.search("id 7 is refused.*--skip-bad", vicinal(line, 1))
+    assert re.search("id 7 is refused.*--stop-at-bad", vicinal(f"{line} --stop-at-bad", 1))
     assert "bad row: id 7" in vicinal(f"{line} --once --skip-bad")
     sql("DELETE FROM docs WHERE id = 7")
     assert is_equal(sql)
 
 
 def test_no_slip_wipes_a_collection(sql, line, model):
-    assert "is for public.docs to default/docs" in vicinal(
-        line.replace("-c docs", "-c b --state docs.sync.json --once"), 1
-    )
-    assert "check --from" in vicinal(line.replace("/postgres ", "/template1 --once "), 1)
-    sql("ALTER TABLE docs RENAME body TO words; UPDATE docs SET n = 0")
-    assert "--rename COLUMN=body" in vicinal(f"{line} --once", 1)
-    line += " --rename words=body --once"
+    line += " --once"
+    vicinal(f"{line} --state kept.json")
+    assert "is for public.docs to default/docs" in vicinal(line.replace("-c docs", "-c b --state kept.json"), 1)
+    assert "check --from" in vicinal(line.replace("/postgres ", "/template1 "), 1)
+    assert "check --table" in vicinal(line.replace("--table docs", "--table other"), 1)
+    sql("ALTER TABLE docs ADD words text; UPDATE docs SET n = 0, words = body; ALTER TABLE docs DROP body")
+    assert "--rename COLUMN=body" in vicinal(line, 1)
+    line += " --rename words=body"
     assert "in step: 50 rows written" in vicinal(line) and len(model.texts) == 50
-    Path("docs.sync.json").unlink()
+    vicinal("clone -c docs --into copied")
+    vicinal("drop -c docs --yes")
+    assert "is gone" in vicinal(line, 1)
+    vicinal("rename -c copied docs")
     assert "--overwrite" in vicinal(line, 1)
     assert "in step: 0 rows written" in vicinal(f"{line} --overwrite")
     assert len(sql("TABLE pg_replication_slots")) == 1
-    vicinal("drop -c docs --yes")
-    assert "is gone" in vicinal(line, 1)
+
+
+def test_harmless_migrations_compare_nothing_and_wait_for_no_writer(sql):
+    sql("""CREATE TYPE tone AS ENUM ('low'); CREATE TABLE other (n int);
+        CREATE TABLE docs (id int PRIMARY KEY, body text, n int, tone tone, secret text) PARTITION BY RANGE (id);
+        CREATE TABLE first PARTITION OF docs FOR VALUES FROM (0) TO (9); INSERT INTO docs VALUES (1, 'a', 0)""")
+    line = f"sync --from {sql.url} --table docs -c docs --text body --leave-out secret --once"
+    vicinal(line)
+    with psycopg.connect(sql.url) as writer:
+        writer.execute("INSERT INTO other VALUES (1)")
+        for n, change in enumerate(
+            (
+                "ALTER TABLE docs ADD note text",
+                "ALTER TYPE tone ADD VALUE 'high'",
+                "ALTER TABLE docs RENAME body TO words",
+                "ALTER TABLE docs DROP secret",
+                "CREATE TABLE second PARTITION OF docs DEFAULT",
+            )
+        ):
+            sql(f"{change}; UPDATE docs SET n = {n}")
+            assert "comparing" not in vicinal(line), change
+            assert exported("docs") == {1: {"body": "a", "n": n, "tone": None}}
+        sql("ALTER TABLE docs DROP n")
+        assert "`n` is null in all rows" in vicinal(line) and exported("docs")[1]["n"] is None
+    assert "not copied: note" in vicinal(f"{line} --check")
+
+
+@pytest.mark.parametrize("flags", ["", "--skip-bad"])
+def test_a_new_type_is_followed(sql, line, model, flags):
+    sql("ALTER TABLE docs ALTER n TYPE text USING CASE id WHEN 1 THEN 'open' ELSE '0' || n END")
+    assert flags or "changed from int64 to string" in vicinal(f"{line} --check", 1)
+    assert "0 deleted" in vicinal(f"{line} --once {flags}") and is_equal(sql) and len(model.texts) == 50
+
+
+def test_a_table_that_does_not_fit_is_awaited(sql, line):
+    with started(line) as sync:
+        sync.says("following")
+        sql("ALTER TABLE docs REPLICA IDENTITY FULL, DROP CONSTRAINT docs_pkey; UPDATE docs SET id = -id")
+        sync.says("waiting: public.docs has no primary key")
+        assert len(exported("docs")) == 50
+        sql("ALTER TABLE docs ADD PRIMARY KEY (id)")
+        sync.until(lambda: is_equal(sql))
+
+
+def test_texts_that_come_back_are_not_paid_again(sql, line, model):
+    with started(line) as sync:
+        for change in (
+            "CREATE TABLE articles AS TABLE docs; TRUNCATE docs",
+            "INSERT INTO docs TABLE articles",
+            "UPDATE docs SET id = id + 100",
+        ):
+            sql(change)
+            sync.until(lambda: is_equal(sql))
+    assert len(model.texts) == 50 and len({str(row["vector"]) for row in exported("docs").values()}) == 50

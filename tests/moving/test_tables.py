@@ -100,7 +100,6 @@ def test_partitions_with_tenants(sql):
         CREATE TABLE other (v vector(1), id int NOT NULL, tenant int NOT NULL); INSERT INTO other VALUES ('[3]', 7, 3);
         INSERT INTO docs SELECT n % 2 + 1, n / 2, ARRAY[n] FROM generate_series(0, 8999) n""")
     line = f"sync --from {sql.url} --table Public.DOCS -c docs --once"
-    assert "--shard-key" in vicinal(line, 1)
     for change in (
         "SELECT",
         "DELETE FROM docs WHERE id > 9 OR (tenant, id) = (2, 5)",
@@ -142,22 +141,82 @@ def test_the_printed_statements_are_all_that_a_role_needs(sql):
         ):
             sql(statement)
     sql.crash()
-    said = vicinal(line.replace("App@", "App:s3%3Acret@") + " --once")
+    said = vicinal(line.replace("App@", "App:s3%3Acret@") + " --once --state docs.sync.json")
     assert exported("docs") == {1: {"v": [1]}} and "cret" not in said + Path("docs.sync.json").read_text()
     Path("passwords").write_text("*:1:*:App:wrong\n127.0.0.1:*:postgres:App:s3\\:cret\n")
+    Path("passwords").chmod(0o600)
     assert "have an admin run: DROP PUBLICATION" in vicinal(f"{line} --remove", 1, PGPASSFILE="passwords")
     assert not sql("SELECT 1 FROM pg_replication_slots")
 
 
-def test_sslmode_means_what_it_means_for_psql(sql):
-    sql("CREATE TABLE docs (id int PRIMARY KEY, v vector(1))")
-    line, ca = f"import -c docs --table docs {sql.url}", sql.folder / "data/server.crt"
-    assert "does not support TLS" in vicinal(f"{line}?sslmode=require", 1)
-    sql.run("""openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db -keyout data/server.key
-        -out data/server.crt -addext subjectAltName=DNS:localhost -addext basicConstraints=CA:FALSE""")
-    sql.set("ssl", "on")
-    vicinal(f"{line}?sslmode=require")
-    assert "--from-ca" in vicinal(f"{line}?sslmode=verify-full", 1)
-    vicinal(f"{line}?sslmode=verify-ca&sslrootcert={ca}")
-    assert "not valid for name" in vicinal(f"{line} --from-ca {ca}", 1)
-    vicinal(f"{line.replace('127.0.0.1', 'localhost')} --from-ca {ca}")
+def test_a_key_of_several_columns_is_joined(sql):
+    sql(r"""CREATE TABLE docs (path text, at timestamptz, ok bool, body text, PRIMARY KEY (path, at, ok));
+        INSERT INTO docs VALUES ('a/b\', '2020-01-01 02:00+02', true, 'x'), ('', 'infinity', false, 'y')""")
+    line = f"sync --from '{sql.url}?options=-c%20TimeZone=Asia/Tokyo' --table docs -c docs --text body --leave-out at"
+    vicinal(f"{line} --once")
+    assert set(exported("docs")) == {r"a\/b\\/2020-01-01 00:00:00+00/t", "/infinity/f"}
+    sql("DELETE FROM docs WHERE NOT ok; UPDATE docs SET path = 'c'")
+    assert "in step: 1 rows written, 2 deleted" in vicinal(f"{line} --once")
+    Path("foreign.csv").write_text("id,path,ok,body\nc/never/t,c,true,x\nc,c,true,x\n")
+    vicinal("import -c docs foreign.csv")
+    assert "0 rows written, 2 deleted" in vicinal(f"{line} --repair")
+    assert list(exported("docs")) == ["c/2020-01-01 00:00:00+00/t"]
+
+
+def test_a_tenant_outside_the_key_may_change(sql, model):
+    sql("""CREATE TABLE docs (id int PRIMARY KEY, org text, title text, body text);
+        INSERT INTO docs SELECT n, 'org' || n % 3, 'text ' || n, 'more' FROM generate_series(1, 9) n""")
+    line = f"sync --from {sql.url} --table docs -c docs --shard-key org --embed mini --embed-from title,body --once"
+    for change in (
+        "SELECT",
+        "UPDATE docs SET org = 'new' WHERE id < 3; DELETE FROM docs WHERE id = 5",
+        "ALTER TABLE docs ALTER org TYPE text USING upper(org)",
+        "UPDATE docs SET org = NULL WHERE id = 9",
+    ):
+        sql(change)
+        said = vicinal(line)
+        rows = sorted((row["id"], row["org"]) for row in printed("export -c docs - --format jsonl"))
+        assert rows == sql("SELECT id, org FROM docs WHERE org IS NOT NULL ORDER BY 1"), change
+    assert "1 row left out" in said and sorted(model.texts) == [f"text {n}\n\nmore" for n in range(1, 10)]
+
+
+def test_a_condition_chooses_rows_and_a_vector_comes_with_its_first_value(sql):
+    sql("CREATE TABLE docs (id varchar PRIMARY KEY, kind int, embedding vector, document text)")
+    flags = f"{sql.url} --table docs --where 'kind = 1 -- ours' --text document"
+    assert "--where: Postgres says" in vicinal(f"sync -c docs --once --from {flags.replace('kind', 'sort')}", 1)
+    for change, wanted in (
+        ("SELECT", {}),
+        ("INSERT INTO docs VALUES ('a', 2, '[1,2,3]'), ('b', 1, '[1,2]'), ('c', 3, '[3,4]')", {"b": [1, 2]}),
+        ("UPDATE docs SET kind = 4 - kind", {"c": [3, 4]}),
+    ):
+        sql(change)
+        vicinal(f"sync -c docs --once --from {flags}")
+        assert {key: row["embedding"] for key, row in exported("docs").items()} == wanted
+    vicinal(f"import -c once {flags}")
+    assert exported("once") == exported("docs")
+    assert "fail --where" in vicinal(f"sync -c docs --check --from {flags}")
+
+
+@pytest.mark.parametrize("flag", ["--leave-out password", "--only body"])
+def test_a_role_needs_only_the_columns_that_are_read(sql, flag):
+    sql("""DROP ROLE IF EXISTS narrow; CREATE ROLE narrow LOGIN REPLICATION PASSWORD 'x';
+        CREATE TABLE docs (id int PRIMARY KEY, body text, password text); INSERT INTO docs VALUES (1, 'a', 'b');
+        GRANT SELECT (id, body) ON docs TO narrow""")
+    flags = f"{sql.url.replace('postgres@', 'narrow:x@')} --table docs --text body"
+    assert 'GRANT SELECT ("password")' in vicinal(f"import -c once {flags}", 1)
+    vicinal(f"import -c once {flags} {flag}")
+    line = f"sync -c docs --once --from {flags} {flag}"
+    sql(re.findall("CREATE PUBLICATION [^;]+", vicinal(line, 1))[0])
+    vicinal(line)
+    assert exported("once") == exported("docs") == {1: {"body": "a"}}
+    sql("ALTER TABLE docs ADD token text; UPDATE docs SET body = 'c'")
+    assert "in step: 1 rows written" in vicinal(line)
+
+
+def test_rows_that_grow_are_read_in_smaller_pages(sql):
+    sql("""CREATE TABLE docs (id int PRIMARY KEY, v vector(1), body text);
+        INSERT INTO docs SELECT n, '[1]', repeat('x', n / 100 * 900000) FROM generate_series(1, 120) n""")
+    line = f"sync --from {sql.url} --table docs -c docs --once"
+    assert "in step: 120 rows written" in vicinal(line)
+    sql("UPDATE docs SET v = '[2]'")
+    assert "in step: 120 rows written, 0 deleted" in vicinal(line)

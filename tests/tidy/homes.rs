@@ -10,7 +10,8 @@ use crate::offence::Offence;
 
 /// Our crates, each with the heavy dependencies that only it may use. `prost-reflect` has two
 /// homes, since the server and the Python module are separate programs. `store` names `reqwest` only
-/// to choose its TLS. `forms` derives the schemas of its own types for `http`.
+/// to choose its TLS. `forms` derives the schemas of its own types for `http`. `sources` judges
+/// certificates as psql does, which the server's `transport` must not.
 const HOMES: &[(&str, &[&str])] = &[
     ("access", &["argon2", "jsonwebtoken"]),
     ("bench", &["hdrhistogram"]),
@@ -33,7 +34,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("segment", &["arrow-select"]),
     ("server", &["tonic-reflection"]),
     ("service", &["reqwest"]),
-    ("sources", &["pg_walstream", "reqwest", "tokio-postgres"]),
+    ("sources", &["pg_walstream", "reqwest", "tokio-postgres", "x509-cert"]),
     ("store", &["foyer", "object_store", "reqwest"]),
     ("text", &["frostem", "icu_casemap", "icu_normalizer", "icu_properties"]),
     ("transport", &["rcgen", "x509-cert"]),

@@ -20,7 +20,6 @@ mod state;
 mod survey;
 mod switching;
 mod table;
-mod writing;
 
 pub(crate) use switching::{SwitchArgs, Switched, switch_over};
 
@@ -46,6 +45,7 @@ pub const EXAMPLES: &str = "\
 Examples:
   vicinal sync --from postgres://app@db/shop --table docs -c docs
   vicinal sync --from postgres://app@db/shop --table docs -c docs --text body --embed mini
+  vicinal sync --from postgres://app@db/shop --table docs -c docs --where 'NOT is_draft' --only title,body --text body
   vicinal sync --from postgres://app@db/shop --table docs -c docs --remove
   vicinal sync --from vicinal://primary:7878 -A standby:7878 --standby
   vicinal sync --from vicinal://a:7878,b:7878,c:7878 --standby --access --http 127.0.0.1:7880
@@ -63,7 +63,7 @@ pub struct Args {
     #[command(flatten)]
     table: TableArgs,
 
-    /// The file that keeps the cursors, and which collections are copies [default for a table: COLLECTION.sync.json].
+    /// The file that keeps the cursors, and which collections are copies. A table needs none [default for a table: COLLECTION.sync.json, if it exists].
     #[arg(long, value_name = "FILE", required_unless_present_any = ["check", "table", "standby"])]
     state: Option<PathBuf>,
 
@@ -132,7 +132,8 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             (aims.iter().find(|of| of.0).map_or(Aim::Follow, |of| of.1), args.overwrite);
         let name = args.table.collection.as_deref().unwrap_or_default();
         let path = args.state.clone().unwrap_or_else(|| format!("{name}.sync.json").into());
-        return table::run(job, &path, format!("{}/{name}", connection.database()), args.http);
+        let file = table::StateFile { is_used: args.state.is_some() || path.exists(), path };
+        return table::run(job, file, format!("{}/{name}", connection.database()), args.http);
     } else if args.remove || args.table.table.is_some() {
         return Err(Failure::new("--table and --remove need --from postgres://USER@HOST/DATABASE"));
     }

@@ -318,6 +318,15 @@ impl Layout {
         vectors.chain(sparse).chain(multi).chain(self.scalars.iter().map(|column| &*column.name))
     }
 
+    /// The name of the column that gets the values of the source's column at a place.
+    pub fn column_of(&self, at: usize) -> Option<&str> {
+        let vector = self.vectors.iter().find(|of| of.from.contains(&at)).map(|of| &*of.name);
+        let sparse = self.sparse.iter().find(|of| of.from == at).map(|of| &*of.name);
+        let multi = self.multi.iter().find(|of| of.from == at).map(|of| &*of.name);
+        let scalar = self.scalars.iter().find(|of| of.from == at).map(|of| &*of.name);
+        vector.or(sparse).or(multi).or(scalar)
+    }
+
     /// Whether a model makes all vectors of some column.
     pub fn leaves_to_model(&self) -> bool {
         self.embedded.iter().any(|name| self.vectors.iter().all(|column| column.name != *name))

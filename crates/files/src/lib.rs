@@ -49,7 +49,7 @@ pub use matrix::{Matrix, Role, VectorFile};
 pub use options::{Arrangement, Decimal, Format, Quote, ReadOptions};
 pub use parquet_writer::ParquetWriter;
 pub use queries::{QueryRow, read_queries};
-pub use reader::{Batch, Chunk, ChunkSize, Reader};
+pub use reader::{Batch, Chunk, ChunkSize, Gap, Reader};
 pub use repeats::Repeats;
 pub use source::Source;
 pub use values::cell::Cell;

@@ -22,6 +22,8 @@ pub struct Reader {
     seen_in_chunk: Option<HashSet<RowName>>,
     /// The number of columns that the layout has considered.
     known_columns: usize,
+    /// The columns in which a value that does not fit becomes a null.
+    lenient: Vec<String>,
     row: Row,
 }
 
@@ -41,6 +43,17 @@ pub struct Chunk {
     pub batches: Vec<Batch>,
     /// The others.
     pub bad: Vec<BadRow>,
+    /// The values that the good ones lack.
+    pub gaps: Vec<Gap>,
+}
+
+/// A value that does not fit, in a row that is kept without it.
+#[derive(Debug)]
+pub struct Gap {
+    /// Where the row stands.
+    pub place: Place,
+    /// The fault, with the column that has it.
+    pub reason: String,
 }
 
 /// Rows for one request.
@@ -65,6 +78,7 @@ struct Row {
     multi: Vec<Option<multi::List>>,
     scalars: Vec<Option<ScalarValue>>,
     scalar_bytes: usize,
+    gaps: Vec<Fault>,
 }
 
 /// A batch in the making.
@@ -99,7 +113,22 @@ impl Reader {
         let row = Row { vectors: vec![Vec::new(); layout.vectors.len()], ..Row::default() };
         let seen_in_chunk = source.has_pipe().then(HashSet::new);
         let known_columns = source.columns.all.len();
-        Self { source, layout, repeats, seen: HashSet::new(), seen_in_chunk, known_columns, row }
+        Self {
+            source,
+            layout,
+            repeats,
+            seen: HashSet::new(),
+            seen_in_chunk,
+            known_columns,
+            lenient: Vec::new(),
+            row,
+        }
+    }
+
+    /// Keeps a row without a value that does not fit one of these nullable columns.
+    #[must_use]
+    pub fn lenient_in(self, columns: Vec<String>) -> Self {
+        Self { lenient: columns, ..self }
     }
 
     /// The files.
@@ -114,11 +143,16 @@ impl Reader {
     pub fn next_chunk(&mut self, size: ChunkSize) -> Result<Option<Chunk>> {
         let (mut builders, mut bad) = (BTreeMap::new(), Vec::new());
         let (mut rows, mut bytes, vector_bytes) = (0, 0, self.layout.vector_bytes());
+        let mut gaps = Vec::new();
         self.seen_in_chunk.iter_mut().for_each(HashSet::clear);
         while rows < size.rows && bytes < size.bytes && self.source.advance()? {
             rows += 1;
             match self.convert() {
                 Ok((key, id)) => {
+                    gaps.extend(self.row.gaps.iter().map(|fault| Gap {
+                        place: self.source.place(Side::Main),
+                        reason: fault.told(&self.source),
+                    }));
                     if self.row.multi.iter().flatten().any(|list| list.padding > 0) {
                         self.source.note(multi::PADDING);
                     }
@@ -143,7 +177,7 @@ impl Reader {
         let batches = builders
             .into_iter()
             .map(|((key, unset), builder)| builder.finish(key, &unset, &self.layout));
-        Ok((rows > 0).then(|| Chunk { batches: batches.collect(), bad }))
+        Ok((rows > 0).then(|| Chunk { batches: batches.collect(), bad, gaps }))
     }
 
     fn convert(&mut self) -> Result<RowName, BadRow> {
@@ -179,7 +213,15 @@ impl Reader {
     }
 
     fn convert_values(&mut self) -> Result<(), Fault> {
-        let Self { source, layout, row, .. } = self;
+        let Self { source, layout, row, lenient, .. } = self;
+        row.gaps.clear();
+        let mut forgive = |name: &String, fault| {
+            if !lenient.contains(name) {
+                return Err(fault);
+            }
+            row.gaps.push(fault);
+            Ok(())
+        };
         row.unset.clear();
         row.scalars.clear();
         let mut is_set = |column: usize| {
@@ -191,31 +233,44 @@ impl Reader {
             floats.clear();
             let is_null =
                 column.is_nullable && column.from.iter().all(|at| source.cell(*at).is_missing());
-            if is_set(column.from[0]) && !is_null {
-                read_vector(source, column, floats)?;
+            if is_set(column.from[0])
+                && !is_null
+                && let Err(fault) = read_vector(source, column, floats)
+            {
+                floats.clear();
+                forgive(&column.name, fault)?;
             }
         }
+        let mut unfit = |name, column, reason| forgive(name, Fault { column, reason });
         row.sparse.clear();
         for column in &layout.sparse {
             let vector = if is_set(column.from) { read_sparse(source, column) } else { Ok(None) };
-            row.sparse.push(vector.map_err(|reason| Fault { column: column.from, reason })?);
+            row.sparse
+                .push(vector.or_else(|why| unfit(&column.name, column.from, why).map(|()| None))?);
         }
         row.multi.clear();
         for column in &layout.multi {
             let list = if is_set(column.from) { read_multi(source, column) } else { Ok(None) };
-            row.multi.push(list.map_err(|reason| Fault { column: column.from, reason })?);
+            row.multi
+                .push(list.or_else(|why| unfit(&column.name, column.from, why).map(|()| None))?);
         }
         row.scalar_bytes = 0;
         for column in &layout.scalars {
             let fault = |reason| Fault { column: column.from, reason };
             let value = if is_set(column.from) { read_scalar(source, column) } else { Ok(None) };
-            let value = value.map_err(fault)?;
+            let value =
+                value.or_else(|why| unfit(&column.name, column.from, why).map(|()| None))?;
             row.scalar_bytes += value.as_ref().map_or(8, value_bytes);
             if row.scalar_bytes > ROW_BYTES_MAX {
                 return Err(fault(format!("the row has more than {} MiB", ROW_BYTES_MAX >> 20)));
             }
             row.scalars.push(value);
         }
+        self.check_new_columns()
+    }
+
+    fn check_new_columns(&self) -> Result<(), Fault> {
+        let source = &self.source;
         match (self.known_columns..source.columns.all.len()).find(|at| !source.cell(*at).is_null())
         {
             None => Ok(()),
@@ -298,8 +353,11 @@ fn value_bytes(value: &ScalarValue) -> usize {
 
 impl Fault {
     pub(crate) fn bad_row(self, source: &Source, id: Option<RowId>) -> BadRow {
-        let column = &source.columns.all[self.column];
-        source.bad_row(column.side, id, format!("column `{}`: {}", column.field.name, self.reason))
+        source.bad_row(source.columns.all[self.column].side, id, self.told(source))
+    }
+
+    fn told(&self, source: &Source) -> String {
+        format!("column `{}`: {}", source.columns.all[self.column].field.name, self.reason)
     }
 }
 

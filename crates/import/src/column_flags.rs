@@ -47,7 +47,7 @@ pub(crate) struct ColumnArgs {
     #[arg(long, value_name = "MODEL", help_heading = "Columns")]
     pub(crate) embed: Option<String>,
 
-    /// The column with the texts for --embed [default: that of --text, if it names one].
+    /// The columns with the texts for --embed, with commas between them [default: that of --text, if it names one].
     #[arg(long, value_name = "COLUMN", requires = "embed", help_heading = "Columns")]
     embed_from: Option<String>,
 
@@ -93,9 +93,36 @@ impl ColumnArgs {
         })
     }
 
-    fn embed_from(&self) -> Option<String> {
+    fn embed_from(&self) -> Option<Vec<String>> {
         let only = self.text.first().filter(|_| self.text.len() == 1);
-        self.embed_from.as_ref().or(only.map(|(name, _)| name)).cloned()
+        let named =
+            self.embed_from.as_ref().map(|names| names.split(',').map(str::to_owned).collect());
+        named.or(only.map(|(name, _)| vec![name.clone()]))
+    }
+
+    /// The name that the source has for a column which the user may have renamed.
+    pub(crate) fn old_name<'a>(&'a self, name: &'a str) -> &'a str {
+        self.rename.iter().find(|(_, new)| new == name).map_or(name, |(old, _)| old)
+    }
+
+    /// Takes out what is said of columns that the source no longer has.
+    pub(crate) fn forget_absent(&mut self, has: impl Fn(&str) -> bool) {
+        self.rename.retain(|(old, _)| has(old));
+        let before = self.clone();
+        let has = |name: &str| has(before.old_name(name));
+        self.leave_out.retain(|name| has(name));
+        self.types.retain(|(name, _)| has(name));
+        for choices in [&mut self.vector, &mut self.sparse, &mut self.multi] {
+            choices.retain(|choice| has(&choice.from) || choice.from.contains(".."));
+        }
+        self.shard_key.take_if(|name| !has(name));
+        if !self.text.iter().all(|(name, _)| has(name)) {
+            self.text.clear();
+            self.language = None;
+        }
+        if !self.embed_from().is_some_and(|names| names.iter().all(|name| has(name))) {
+            self.embed = None;
+        }
     }
 
     pub(crate) fn choices(&self) -> Choices {

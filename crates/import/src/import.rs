@@ -25,6 +25,7 @@ pub(crate) use tiering::TierArgs;
 pub use writing::Loaded;
 
 use crate::file_flags::FileArgs;
+use crate::table_flags::PartArgs;
 use options::{Mode, Numbering};
 use serde_json::json;
 use std::path::PathBuf;
@@ -84,6 +85,9 @@ pub struct Args {
     /// With postgres://USER@HOST/DATABASE in the place of a file: the table or view to read.
     #[arg(long, value_name = "[SCHEMA.]NAME")]
     table: Option<String>,
+
+    #[command(flatten)]
+    part: PartArgs,
 
     /// Shards of a new collection [default: 1, or as many as an exported collection had].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
@@ -193,8 +197,14 @@ pub fn run(args: &Args) -> Result<(), Failure> {
     };
     if let Some(url) = args.files.url().filter(|_| args.files.files.len() == 1) {
         let (address, table) = (address(url, &args.source)?, args.table.as_deref());
-        let job =
-            databases::Job { address, table, files: &args.files, target: &args.target, options };
+        let job = databases::Job {
+            address,
+            table,
+            part: &args.part,
+            files: &args.files,
+            target: &args.target,
+            options,
+        };
         return block_on(job.run(|loaded, session| print(loaded, session, args)));
     } else if args.table.is_some() {
         return Err(Failure::new(

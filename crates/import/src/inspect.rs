@@ -106,6 +106,7 @@ fn columns(layout: &Layout) -> impl Iterator<Item = [String; 2]> {
     });
     let embedded = layout.embed.iter().map(|EmbeddedColumn { name, embed, element, metric }| {
         let EmbedChoice { model, from } = embed;
+        let from = from.join("`, `");
         [name.clone(), format!("vector of {element} from `{from}` by model {model}, {metric}")]
     });
     std::iter::once(id).chain(embedded).chain(vectors).chain(sparse).chain(multi).chain(scalars)

@@ -6,7 +6,9 @@
 pub mod follow;
 pub mod import;
 pub mod inspect;
+pub mod mirror;
 pub mod plain;
 
 mod column_flags;
 mod file_flags;
+mod table_flags;

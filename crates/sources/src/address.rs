@@ -1,5 +1,7 @@
 //! The URL of a database, with its secrets set apart.
 
+pub(crate) mod keywords;
+
 use crate::error::{Error, Result};
 use percent_encoding::percent_decode_str;
 
@@ -34,7 +36,8 @@ pub struct Address {
     pub system: System,
     /// Whether the URL itself had a password.
     pub has_password: bool,
-    scheme: String,
+    /// Empty for a string of keywords, which has only parameters.
+    pub(crate) scheme: String,
     pub(crate) user: String,
     pub(crate) hosts: String,
     pub(crate) path: Vec<String>,
@@ -43,8 +46,12 @@ pub struct Address {
 }
 
 impl System {
-    /// The system that a URL's scheme names. SQLAlchemy and JDBC add a word to it.
+    /// The system that a URL's scheme names. SQLAlchemy and JDBC add a word to it. Postgres also has
+    /// strings like `host=db dbname=shop`, unless a file has that name.
     pub fn of(url: &str) -> Option<Self> {
+        if keywords::is_connection(url) {
+            return Some(Self::Postgres);
+        }
         let scheme = url.trim().split_once("://")?.0.to_ascii_lowercase();
         match scheme.trim_start_matches("jdbc:").split('+').next()? {
             "postgres" | "postgresql" => Some(Self::Postgres),
@@ -62,18 +69,24 @@ impl Address {
     /// # Errors
     /// If it is not clear where a password ends. No error shows the URL.
     pub fn parse(url: &str, mut secrets: Secrets) -> Result<Self> {
+        if keywords::is_connection(url) {
+            return Self::of_keywords(url, secrets);
+        }
         let known = System::of(url).zip(url.trim().split_once("://"));
         let (system, (scheme, rest)) = known.ok_or_else(|| {
             Error::new(
                 "the URL of a database begins with postgres://, qdrant://, chroma:// or milvus://",
             )
         })?;
-        let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
+        let (login, rest) = login_end(rest).map_or(("", rest), |at| (&rest[..at], &rest[at + 1..]));
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
         let (hosts, path) = rest.split_once('/').unwrap_or((rest, ""));
         let mut ports =
             hosts.split(',').filter_map(|host| host.rsplit(']').next()?.split_once(':'));
-        if login.contains(['/', '?']) || ports.any(|(_, port)| port.parse::<u16>().is_err()) {
+        let is_port = |port: &str| {
+            port.parse::<u16>().is_ok() || port.is_empty() && system == System::Postgres
+        };
+        if login.contains(['/', '?']) || !ports.all(|(_, port)| is_port(port)) {
             return Err(Error::new(
                 "the URL is not like SCHEME://USER@HOST:PORT/NAME; give a password by --from-key-file or VICINAL_FROM_KEY, and write any other @ as %40",
             ));
@@ -81,14 +94,32 @@ impl Address {
         let plain = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
         let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
         let mut parameters = Vec::from_iter(pairs.map(|(key, value)| (plain(key), plain(value))));
-        let given = parameters.extract_if(.., |(key, _)| key == "password").last().map(|of| of.1);
+        let given = keywords::take_password(&mut parameters)?;
         let (user, password) =
-            login.split_once(':').map_or((login, given), |of| (of.0, Some(plain(of.1))));
+            login.split_once(':').map_or((login, None), |of| (of.0, Some(plain(of.1))));
+        let password = given.or(password);
         let has_password = password.is_some();
         secrets.key = password.or(secrets.key);
         let path = path.split('/').filter(|part| !part.is_empty()).map(plain).collect();
         let (scheme, user, hosts) = (scheme.to_ascii_lowercase(), plain(user), hosts.to_owned());
         Ok(Self { system, has_password, scheme, user, hosts, path, parameters, secrets })
+    }
+
+    fn of_keywords(text: &str, mut secrets: Secrets) -> Result<Self> {
+        let mut parameters = keywords::parse(text).ok_or_else(|| Error::new("the connection is not like host=HOST dbname=NAME; put a value with spaces in single quotes"))?;
+        let password = keywords::take_password(&mut parameters)?;
+        let has_password = password.is_some();
+        secrets.key = password.or(secrets.key);
+        Ok(Self {
+            system: System::Postgres,
+            has_password,
+            scheme: String::new(),
+            user: String::new(),
+            hosts: String::new(),
+            path: Vec::new(),
+            parameters,
+            secrets,
+        })
     }
 
     pub(crate) fn has_tls(&self) -> bool {
@@ -130,6 +161,27 @@ impl Address {
 
 impl std::fmt::Display for Address {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        if self.scheme.is_empty() {
+            let shown = ["service", "host", "hostaddr", "port", "dbname"];
+            // After `dbname= password=…`, the name of the database is the rest.
+            let mut all = self
+                .parameters
+                .iter()
+                .filter(|(key, value)| shown.contains(&&**key) && !value.contains(['=', '@']));
+            f.write_str("postgres")?;
+            return all.try_for_each(|(key, value)| write!(f, " {key}={value}"));
+        }
         write!(f, "{}://{}/{}", self.scheme, self.hosts, self.path.join("/"))
     }
+}
+
+/// The last `@`, unless it is plainly in a parameter, as in `db/shop?user=app@example.com`.
+fn login_end(rest: &str) -> Option<usize> {
+    let is_plain = |pair: &str| {
+        !pair.contains('@') || pair.split_once('=').is_some_and(|of| keywords::is_of_psql(of.0))
+    };
+    let parts = rest
+        .split_once('?')
+        .filter(|(front, query)| front.contains('/') && query.split('&').all(is_plain));
+    parts.map_or(rest, |(front, _)| front).rfind('@')
 }

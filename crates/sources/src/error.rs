@@ -1,5 +1,6 @@
 //! Why a database could not be read or written.
 
+use tokio_postgres::error::SqlState;
 use vicinal_client::Code;
 
 /// One sentence with the cause and the way out.
@@ -24,6 +25,15 @@ impl Error {
     pub fn passing(message: impl std::fmt::Display) -> Self {
         Self { message: message.to_string(), is_passing: true }
     }
+
+    /// What Postgres has answered.
+    pub(crate) fn of_postgres(state: &SqlState, message: &str, hint: Option<&str>) -> Self {
+        /// The classes of connections, conflicts, resources and shutdowns; a lock; a slot in use.
+        const PASSING: [&str; 6] = ["08", "40", "53", "57", "55P03", "55006"];
+        let hint = hint.map(|hint| format!("; {hint}")).unwrap_or_default();
+        let is_passing = PASSING.iter().any(|class| state.code().starts_with(class));
+        Self { message: format!("Postgres says: {message}{hint}"), is_passing }
+    }
 }
 
 /// The first cause of a library's error. The outer ones say little more than that it failed.
@@ -41,8 +51,6 @@ impl From<vicinal_client::Error> for Error {
 
 impl From<tokio_postgres::Error> for Error {
     fn from(error: tokio_postgres::Error) -> Self {
-        /// The classes of connections, conflicts, resources and shutdowns; a lock; a slot in use.
-        const PASSING: [&str; 6] = ["08", "40", "53", "57", "55P03", "55006"];
         let Some(told) = error.as_db_error() else {
             let cause = std::error::Error::source(&error);
             let kind = cause.and_then(|of| of.downcast_ref()).map(std::io::Error::kind);
@@ -52,8 +60,6 @@ impl From<tokio_postgres::Error> for Error {
             let cause = cause.map(|cause| format!(": {}", root(cause))).unwrap_or_default();
             return Self { message: format!("Postgres: {error}{cause}"), is_passing };
         };
-        let hint = told.hint().map(|hint| format!("; {hint}")).unwrap_or_default();
-        let is_passing = PASSING.iter().any(|class| told.code().code().starts_with(class));
-        Self { message: format!("Postgres says: {}{hint}", told.message()), is_passing }
+        Self::of_postgres(told.code(), told.message(), told.hint())
     }
 }

@@ -1,16 +1,30 @@
 //! A table of Postgres: its rows, and the slot that says which of them have changed.
 
 mod connection;
-mod tls;
+mod dialing;
 
 mod columns;
+mod keys;
 mod relation;
-mod rows;
+mod shape;
 
+mod reads;
+mod rows;
+mod snapshot;
+mod spool;
+
+mod changes;
 mod needs;
 mod slot;
+mod stream;
 
+pub use changes::Changes;
+pub use columns::Column;
 pub use connection::Postgres;
-pub use relation::{Key, Relation};
-pub use rows::Scope;
-pub use slot::{Changes, Slot};
+pub use keys::{JOINED_ID, Key, Keys, Tenancy};
+pub use reads::{Cursor, Page, Reads};
+pub use relation::{Relation, Wanted};
+pub use shape::Fact;
+pub use slot::{Feed, Slot};
+pub use snapshot::Pace;
+pub use stream::Replication;

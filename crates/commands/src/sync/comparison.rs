@@ -6,11 +6,11 @@
 use super::keeping::{Gap, Keeper};
 use super::sight::Sight;
 use super::site::{Catalogue, Place, Route, Sites};
-use super::writing::{Writer, places};
 use super::{TICK, beside, declaration};
 use std::collections::HashSet;
 use std::hash::{Hash as _, Hasher as _};
 use vicinal_client::{Apply, Code, Cursor, Export, Result, Rows, Value};
+use vicinal_import::mirror::{Writer, places};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 use vicinal_terminal::tenant::Keyed;
@@ -27,7 +27,7 @@ struct Digests {
 /// Writes what differs, and returns the cursor of the rows. None if the original has lost its name.
 pub(super) async fn mend(sites: &Sites, route: &Route, gap: Gap) -> Result<Option<Cursor>> {
     let Route { id, original: place, copy } = route;
-    let writer = Writer::new(&sites.standby, copy).await?;
+    let writer = sites.standby.writer(copy).await?;
     let mut digests = Digests::of(sites.standby.export(copy).await?, &writer).await?;
     let mut keeper = Keeper::new(&sites.standby, copy, &digests.all, gap);
     if matches!(gap, Gap::Unknown) && !digests.all.is_empty() {
@@ -176,7 +176,7 @@ async fn compare(sites: &Sites, place: &Place, start: &Cursor) -> Result<Result<
     if let Some(difference) = compare_declarations(sites, place).await? {
         return Ok(Err(format!("the declarations differ: {difference}")));
     }
-    let writer = Writer::new(&sites.standby, place).await?;
+    let writer = sites.standby.writer(place).await?;
     let mut digests = Digests::of(sites.standby.export(place).await?, &writer).await?;
     let mut export = sites.primary.export(place).await?;
     let mut feed = sites.primary.collection(place).changes().after(start.clone());

@@ -5,7 +5,6 @@ use super::erasing::Erasing;
 use super::keeping::Gap;
 use super::site::{Route, Sites};
 use super::state::{Copied, State};
-use super::writing::Writer;
 use super::{TICK, beside, comparison};
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,7 +72,7 @@ impl Follower {
         let place = &self.route.original;
         assert!(self.route.copy == *place, "a copy with a cursor gets its name first");
         let Sites { primary, standby, .. } = &*self.sites;
-        let (source, mut writer) = (primary.collection(place), Writer::new(standby, place).await?);
+        let (source, mut writer) = (primary.collection(place), standby.writer(place).await?);
         let mut feed = source.changes().after(cursor).wait(TICK * u32::from(!self.ends));
         let (mut declared, mut due) = (None, SystemClock.now());
         let mut notes_version = 0;
@@ -94,7 +93,7 @@ impl Follower {
                 if let Some(end) = self.declare(spec.clone(), &page.added_columns).await? {
                     return Ok(end);
                 }
-                (declared, writer) = (Some(spec), Writer::new(standby, place).await?);
+                (declared, writer) = (Some(spec), standby.writer(place).await?);
             }
             // A partition must be known before its rows, or a new one would get its number.
             if std::mem::replace(&mut notes_version, page.notes_version) != page.notes_version {

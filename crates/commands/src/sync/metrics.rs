@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
+use vicinal_import::follow::Flawed;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
@@ -42,11 +43,25 @@ pub(super) async fn serve(address: Option<SocketAddr>, state: &Arc<State>) -> Re
 fn page(state: &State) -> String {
     let line = |(name, lag)| format!("vicinal_sync_lag_seconds{{collection=\"{name}\"}} {lag}\n");
     let lags = String::from_iter(state.lags_s().into_iter().map(line));
+    let flawed = flawed(state);
     format!(
         "# HELP vicinal_sync_lag_seconds The standby has every write that is older than this.\n\
          # TYPE vicinal_sync_lag_seconds gauge\n{lags}\
          # HELP vicinal_sync_failures The collections and catalogues that cannot be followed now.\n\
-         # TYPE vicinal_sync_failures gauge\nvicinal_sync_failures {}\n",
+         # TYPE vicinal_sync_failures gauge\nvicinal_sync_failures {}\n{flawed}",
         state.known().failures.len()
+    )
+}
+
+fn flawed(state: &State) -> String {
+    let known = state.known();
+    let Some((name, _)) = &known.table_in_step_us else { return String::new() };
+    let Flawed { left_out, incomplete, refused } = known.flawed;
+    format!(
+        "# HELP vicinal_sync_bad_rows The rows of the table of which the collection lacks something.\n\
+         # TYPE vicinal_sync_bad_rows gauge\n\
+         vicinal_sync_bad_rows{{collection=\"{name}\",lacks=\"row\"}} {left_out}\n\
+         vicinal_sync_bad_rows{{collection=\"{name}\",lacks=\"value\"}} {incomplete}\n\
+         vicinal_sync_bad_rows{{collection=\"{name}\",lacks=\"embedding\"}} {refused}\n"
     )
 }

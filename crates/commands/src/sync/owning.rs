@@ -7,8 +7,9 @@ use super::state::State;
 use super::survey::{self, Options};
 use super::{TICK, beside};
 use std::sync::Arc;
+use vicinal_client::Error;
 use vicinal_client::proto::{FollowRequest, StandbyRole};
-use vicinal_client::{Code, Error};
+use vicinal_import::mirror::is_passing;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
@@ -144,12 +145,6 @@ async fn keep_file(state: &State) -> Failure {
             return failure;
         }
     }
-}
-
-/// Whether a service waits, and tries again.
-fn is_passing(error: &Error) -> bool {
-    [Code::Aborted, Code::Unavailable, Code::DeadlineExceeded, Code::ResourceExhausted]
-        .contains(&error.code())
 }
 
 fn refused(reason: impl Into<String>) -> Error {

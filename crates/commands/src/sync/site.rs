@@ -4,6 +4,7 @@ use super::sight::Sight;
 use std::collections::BTreeMap;
 use vicinal_client::proto::StandbyRole;
 use vicinal_client::{Client, ClientBuilder, Collection, Error, Export, Result};
+use vicinal_import::mirror::Writer;
 use xxhash_rust::xxh3::xxh3_64;
 
 pub(super) struct Sites {
@@ -59,6 +60,10 @@ impl Site {
 
     pub(super) fn collection(&self, place: &Place) -> Collection {
         self.database(&place.database).collection(&place.name)
+    }
+
+    pub(super) async fn writer(&self, place: &Place) -> Result<Writer> {
+        Writer::of_standby(&self.client, self.collection(place)).await
     }
 
     /// An export gets its own connection, since one that is not read would stall other calls.

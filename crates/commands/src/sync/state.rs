@@ -47,6 +47,9 @@ pub(super) struct Known {
     /// Its collection, and the time as in [`Copied`].
     #[serde(skip)]
     pub(super) table_in_step_us: Option<(String, u64)>,
+    /// The rows of that collection which are not as in the table.
+    #[serde(skip)]
+    pub(super) flawed: vicinal_import::follow::Flawed,
     /// By the name of the collection. That of the survey has the empty one, and others a word.
     #[serde(skip)]
     pub(super) failures: BTreeMap<String, String>,
@@ -100,6 +103,14 @@ impl Known {
         self.listed_us = listed_us;
     }
 
+    /// What the status line of a table adds.
+    fn of_table(&self) -> String {
+        let subjects = self.failures.keys().filter(|_| self.table_in_step_us.is_some());
+        let subjects = Vec::from_iter(subjects.map(String::as_str)).join(", ");
+        let subjects = if subjects.is_empty() { subjects } else { format!(" ({subjects})") };
+        subjects + &self.flawed.clauses()
+    }
+
     /// Whether each collection of the primary has a whole copy.
     pub(super) fn is_whole(&self) -> bool {
         let mut followed = self.copies.values().filter(|copy| copy.name.is_some());
@@ -108,10 +119,18 @@ impl Known {
 }
 
 impl State {
+    /// Waits until no other process uses a file.
+    pub(super) fn await_file(path: &Path) -> Result<(), Failure> {
+        let lock = lock_of(path)?;
+        if lock.try_lock().is_err() {
+            output::note(format_args!("waiting: another sync uses {}", path.display()));
+            lock.lock().map_err(|error| Failure::file(path, error))?;
+        }
+        Ok(())
+    }
+
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
-        let lock =
-            File::options().create(true).append(true).open(path.with_added_extension("lock"));
-        let lock = lock.map_err(|error| Failure::file(path, error))?;
+        let lock = lock_of(path)?;
         let taken =
             |error| format!("is another `vicinal sync` using it? Stop that first ({error})");
         lock.try_lock().map_err(|error| Failure::file(path, taken(error)))?;
@@ -166,7 +185,8 @@ impl State {
             let (count, lag) = (lags.len(), lags.into_values().fold(0.0, f64::max));
             let [many, failures] = [count, failing].map(|count| if count == 1 { "" } else { "s" });
             output::note(format_args!(
-                "lag {lag:.1} s, {count} collection{many}, {failing} failure{failures}"
+                "lag {lag:.1} s, {count} collection{many}, {failing} failure{failures}{}",
+                self.known().of_table()
             ));
         }
     }
@@ -178,4 +198,9 @@ impl State {
         let all = copies.chain(known.table_in_step_us.clone());
         all.map(|(name, us)| (name, now.saturating_sub(us) as f64 / 1e6)).collect()
     }
+}
+
+fn lock_of(path: &Path) -> Result<File, Failure> {
+    let lock = File::options().create(true).append(true).open(path.with_added_extension("lock"));
+    lock.map_err(|error| Failure::file(path, error))
 }

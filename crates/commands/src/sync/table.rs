@@ -4,36 +4,52 @@ use super::metrics;
 use super::state::State;
 use crate::changes::until_signal;
 use std::net::SocketAddr;
-use std::path::Path;
-use std::sync::Arc;
-use vicinal_import::follow::{self, Aim, Event, Job};
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use vicinal_import::follow::{self, Aim, Event, FileNeed, Job};
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
 use vicinal_types::{Clock as _, SystemClock};
 
+/// The state lies with the collection. A file has it too if the user asks, or if the server cannot.
+pub(super) struct StateFile {
+    pub(super) path: PathBuf,
+    pub(super) is_used: bool,
+}
+
 pub(super) fn run(
     mut job: Job,
-    path: &Path,
+    file: StateFile,
     name: String,
     http: Option<SocketAddr>,
 ) -> Result<(), Failure> {
     if job.aim == Aim::Check {
         return follow::run(job);
     }
-    let state = Arc::new(State::open(path)?);
-    job.saved = state.known().table.clone().unwrap_or_default();
+    let state = Arc::new(State::default());
     state.known().table_in_step_us = Some((name.clone(), SystemClock.unix_micros()));
-    let shared = Arc::clone(&state);
-    job.report = Arc::new(move |event| {
-        match event {
-            Event::InStep(us) => shared.known().table_in_step_us = Some((name.clone(), us)),
-            Event::Waiting(failure) => shared.note(&name, failure),
-            Event::Save(saved) => {
-                shared.known().table = Some(saved);
-                shared.save()?;
-            }
+    let opened = OnceLock::new();
+    if file.is_used {
+        if job.aim == Aim::Follow {
+            State::await_file(&file.path)?;
         }
-        Ok(())
+        let kept = State::open(&file.path)?;
+        job.saved = opened.get_or_init(|| kept).known().table.clone().unwrap_or_default();
+    }
+    job.keep = Box::new(move |saved, need| {
+        if need == FileNeed::Needed && opened.get().is_none() {
+            let kept = State::open(&file.path)?;
+            opened.get_or_init(|| kept);
+        }
+        let Some(kept) = opened.get() else { return Ok(()) };
+        kept.known().table = Some(saved.clone());
+        kept.save()
+    });
+    let shared = Arc::clone(&state);
+    job.report = Arc::new(move |event| match event {
+        Event::InStep(us) => shared.known().table_in_step_us = Some((name.clone(), us)),
+        Event::Waiting { subject, failure } => shared.note(&subject, failure),
+        Event::Flawed(counts) => shared.known().flawed = counts,
     });
     // It blocks, and a signal does not wait for it.
     let ((sender, outcome), aim) = (tokio::sync::oneshot::channel(), job.aim);

@@ -12,8 +12,8 @@ use vicinal_types::{ElementType, Metric, ScalarType};
 pub struct EmbedChoice {
     /// Its name in the server's configuration.
     pub model: String,
-    /// The column of the texts.
-    pub from: String,
+    /// The columns of the texts. There is at least one.
+    pub from: Vec<String>,
 }
 
 /// A vector column whose vectors are in no file.
@@ -32,17 +32,23 @@ pub struct EmbeddedColumn {
 /// Takes the column's name, and settles the type of the texts, so that titles like `1984` stay text.
 pub(super) fn reserve(draft: &mut Draft<'_>) -> Result<Option<EmbeddedColumn>> {
     let choices = draft.choices;
-    let Some(embed) = choices.embed.clone().filter(|_| draft.purpose.spec().is_none()) else {
+    let Some(mut embed) = choices.embed.clone().filter(|_| draft.purpose.spec().is_none()) else {
         return Ok(None);
     };
-    let at = find(draft.source, &embed.from, draft.source.scalar_side())?;
-    let own = draft.column(at).field.scalar.unwrap_or(ScalarType::String);
-    let scalar = *draft.types.entry(at).or_insert(own);
-    if scalar != ScalarType::String {
-        let from = &embed.from;
-        return Err(FileError(format!(
-            "--embed-from {from}: the column holds {scalar} values, not text; --type {from}=string makes text of them"
-        )));
+    // A column may have a comma in its name.
+    let whole = embed.from.join(",");
+    if lookup(draft.source, &whole, draft.source.scalar_side()).is_some() {
+        embed.from = vec![whole];
+    }
+    for from in &embed.from {
+        let at = find(draft.source, from, draft.source.scalar_side())?;
+        let own = draft.column(at).field.scalar.unwrap_or(ScalarType::String);
+        let scalar = *draft.types.entry(at).or_insert(own);
+        if scalar != ScalarType::String {
+            return Err(FileError(format!(
+                "--embed-from {from}: the column holds {scalar} values, not text; --type {from}=string makes text of them"
+            )));
+        }
     }
     let (element, metric) =
         (choices.element.unwrap_or(ElementType::F32), choices.metric.unwrap_or(Metric::Cosine));
@@ -52,18 +58,23 @@ pub(super) fn reserve(draft: &mut Draft<'_>) -> Result<Option<EmbeddedColumn>> {
 impl EmbeddedColumn {
     /// The same, with the name that its texts have in the collection.
     pub(super) fn placed(mut self, draft: &Draft<'_>, scalars: &[ScalarColumn]) -> Result<Self> {
-        let from = &mut self.embed.from;
-        let at = lookup(draft.source, from, draft.source.scalar_side());
-        let column = scalars.iter().find(|column| Some(column.from) == at).ok_or_else(|| {
-            FileError(format!("--embed-from {from}: name a column of strings that is imported"))
-        })?;
-        from.clone_from(&column.name);
+        for from in &mut self.embed.from {
+            let at = lookup(draft.source, from, draft.source.scalar_side());
+            let column =
+                scalars.iter().find(|column| Some(column.from) == at).ok_or_else(|| {
+                    FileError(format!(
+                        "--embed-from {from}: name a column of strings that is imported"
+                    ))
+                })?;
+            from.clone_from(&column.name);
+        }
         Ok(self)
     }
 
     /// Its declaration. It is nullable, since real files have blank texts.
     pub(super) fn spec(&self) -> VectorSpec {
-        let model = EmbedSpec::new(&self.embed.model, &self.embed.from);
+        let first = EmbedSpec::new(&self.embed.model, &self.embed.from[0]);
+        let model = self.embed.from[1..].iter().fold(first, EmbedSpec::also_from);
         VectorSpec::embedded(&self.name, model, self.element, self.metric).nullable()
     }
 }

@@ -60,7 +60,7 @@ impl IdSource {
     pub fn guesses(source: &Source, choices: &Choices, purpose: Purpose<'_>) -> Vec<Self> {
         let series = source.columns.series(candidates(source, choices)).unwrap_or_default();
         let texts = choices.text.columns.iter().map(|(name, _)| name);
-        let texts = texts.chain(choices.embed.as_ref().map(|embed| &embed.from));
+        let texts = texts.chain(choices.embed.iter().flat_map(|embed| &embed.from));
         let texts: Vec<_> =
             texts.filter_map(|name| lookup(source, name, source.scalar_side())).collect();
         let is_meant = |at: usize, name: &str| {

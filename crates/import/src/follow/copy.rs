@@ -1,103 +1,154 @@
 //! Makes some rows of a collection, or all, equal to those of its table.
 
-use super::job::Job;
-use super::writing::{PAUSE, Wanted, Writer};
+use super::filling::Filling;
+use super::fitting::Fitted;
+use super::flaws::{Flaws, Policy};
+use super::job::{Aim, Job};
+use super::patience::End;
+use super::target::Target;
+use super::writing::{Cause, Done, Writer};
+use crate::import::{self, CHUNK, Options, StoredRows};
 use indicatif::ProgressBar;
-use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::task::JoinSet;
-use vicinal_files::{ChunkSize, Layout, ReadOptions, Reader, Repeats, Source};
+use vicinal_client::{Client, Scroll};
 use vicinal_sources::Error;
-use vicinal_sources::postgres::{Key, Relation, Scope};
+use vicinal_sources::postgres::{Cursor, Key, Page, Reads};
 use vicinal_terminal::flags::session_text;
 use vicinal_terminal::output;
-use vicinal_types::frozen::{list, quoted};
 
-/// The keys of one query.
-const KEYS: u16 = 4_096;
-
-/// The batches that are written at once. No two of them share a row.
+/// The pages that are written at once. No two of them share a row.
 const IN_FLIGHT: usize = 4;
 
 /// A check looks again at so many rows that differ, since their changes may be on their way.
-const DOUBTS_MAX: usize = 100_000;
+pub(super) const DOUBTS_MAX: usize = 100_000;
+
+/// A sync names so many flawed rows of a kind.
+const NAMED_MAX: usize = 100;
+
+/// One call may take a slow model many rounds.
+const FILLING_TIMEOUT: Duration = Duration::from_secs(600);
 
 pub(super) struct Copy {
-    pub(super) relation: Arc<Relation>,
-    layout: Layout,
-    options: ReadOptions,
-    size: ChunkSize,
-    writer: Arc<Writer>,
-    owned: String,
-    bar: ProgressBar,
+    pub(super) reads: Reads,
+    pub(super) writer: Arc<Writer>,
+    flying: JoinSet<Result<Done, Error>>,
     /// In a check, the rows that would be.
-    written: usize,
-    deleted: usize,
-    doubts: Vec<Key>,
+    pub(super) written: usize,
+    pub(super) deleted: usize,
+    pub(super) doubts: Vec<Key>,
+}
+
+/// A comparison of all rows. It first deletes those that the table lacks, and then writes the table's.
+/// It needs no snapshot, since the slot has all later changes, and keeps nothing for each row.
+pub(super) struct Pass {
+    /// Until the first part is done.
+    ours: Option<Scroll>,
+    cursor: Cursor,
+    cause: Cause,
+    bar: ProgressBar,
+}
+
+impl Pass {
+    /// Where another could go on, once all writes have landed.
+    pub(super) fn cursor(&self) -> Option<Cursor> {
+        self.ours.is_none().then(|| self.cursor.clone())
+    }
+}
+
+impl Drop for Pass {
+    fn drop(&mut self) {
+        self.bar.finish_and_clear();
+    }
 }
 
 impl Copy {
-    pub(super) fn new(
-        relation: Arc<Relation>,
-        layout: Layout,
-        size: ChunkSize,
-        writer: Writer,
+    pub(super) async fn new(
         job: &Job,
+        client: Client,
+        mut target: Target,
+        fitted: Fitted,
     ) -> Result<Self, Error> {
-        let (options, writer) = (job.args.column.options().map_err(Error::new)?, Arc::new(writer));
-        let (owned, bar, doubts) = (job.saved.owned.clone(), ProgressBar::hidden(), Vec::new());
-        Ok(Self {
-            relation,
+        let Fitted { reads, layout, options, .. } = fitted;
+        let is_check = job.aim == Aim::Check;
+        target.tenancy = reads.keys.tenancy;
+        target.collection = client.collection(job.collection());
+        let target = Arc::new(target);
+        let named_max = if is_check { usize::MAX } else { NAMED_MAX };
+        let flaws = Arc::new(Flaws::new(&job.saved, named_max, Arc::clone(&job.report)));
+        let fillings = fillings(job, &target, &flaws).await?;
+        let size = match fillings.len() == target.embedded.len() {
+            true => CHUNK,
+            false => import::chunk_size(None, &layout, &Options::default()).map_err(Error::new)?,
+        };
+        let writer = Arc::new(Writer {
+            is_check,
+            client,
+            stored: StoredRows::exact(target.collection.clone(), &layout),
+            target,
             layout,
             options,
             size,
+            policy: job.policy(),
+            flaws,
+            fillings,
+            recall: Arc::clone(&job.recall),
+            waits: job.waits(),
+        });
+        Ok(Self {
+            reads,
             writer,
-            owned,
-            bar,
+            flying: JoinSet::new(),
             written: 0,
             deleted: 0,
-            doubts,
+            doubts: Vec::new(),
         })
     }
 
-    /// All that decides what the rows should be, apart from their values. The state file has a hash
-    /// of this, and another spelling would have all rows compared again.
-    pub(super) fn shape(&self) -> String {
-        let names = spell_names(self.layout.column_names().collect(), &self.options.renames);
-        format!("{} {} {names} {}", self.relation.shape, self.owned, self.writer.shape)
-    }
-
     pub(super) async fn has_changed(&self) -> Result<bool, Error> {
-        Ok(self.relation.has_changed()? || self.writer.has_changed().await?)
+        Ok(self.reads.relation.has_changed()?
+            || self.writer.target.has_changed(&self.writer.client).await?)
     }
 
     pub(super) fn summary(&self) -> String {
-        format!("{} rows written, {} deleted", self.written, self.deleted)
+        format!(
+            "{} rows written, {} deleted{}",
+            self.written,
+            self.deleted,
+            self.writer.flaws.counts().clauses()
+        )
     }
 
     /// Writes the present rows of these keys where ours differ. A key without a good row is deleted.
-    pub(super) async fn mend(&mut self, keys: &[Key]) -> Result<(), Error> {
-        for keys in keys.chunks(KEYS.into()) {
-            let mut gone = HashSet::from_iter(keys.iter().cloned());
-            self.write(Scope::Keys(keys.into()), Wanted::Different, &mut gone).await?;
-            let deleted = self.writer.delete(gone).await?;
-            self.deleted += deleted.len();
-            self.doubt(deleted);
+    pub(super) async fn mend(&mut self, mut keys: &[Key], cause: Cause) -> Result<(), End> {
+        if keys.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        // A page of a comparison may have older values of these rows.
+        self.land(0).await?;
+        while !keys.is_empty() {
+            let page = self.reads.of_keys(&mut keys)?;
+            self.send(page, cause).await?;
+        }
+        Ok(self.land(0).await?)
     }
 
-    /// Mends the rows that we have, and then adds the others. Neither pass keeps anything for each row.
-    pub(super) async fn mend_all(&mut self) -> Result<(), Error> {
-        let collection = self.writer.collection().clone();
-        let (theirs, ours) = (self.relation.count()?, collection.count().await?);
-        let verb = if ours == 0 && !self.writer.is_check { "copying" } else { "comparing" };
-        output::note(format_args!(
-            "{verb} all {} rows of {}",
-            output::count(theirs),
-            self.relation.name
-        ));
-        if theirs == 0 && ours > 0 && !self.writer.is_check {
+    /// Begins a comparison of all rows, or goes on with one.
+    pub(super) async fn begin(&mut self, cursor: Option<Cursor>) -> Result<Pass, Error> {
+        let writer = Arc::clone(&self.writer);
+        let collection = &writer.target.collection;
+        let ours = collection.count().await?;
+        let cause = if ours == 0 && !writer.is_check { Cause::Copy } else { Cause::Comparison };
+        let verb = if cause == Cause::Copy { "copying" } else { "comparing" };
+        if let Some(cursor) = cursor {
+            return Ok(Pass { ours: None, cursor, cause, bar: output::rows_bar(None, verb) });
+        }
+        output::note(format_args!("{verb} all rows of {}", self.reads.relation.name));
+        writer.flaws.clear();
+        writer.fillings.iter().for_each(|filling| filling.add_unlisted());
+        if ours > 0 && !writer.is_check && self.reads.after(&mut Cursor::default())?.is_none() {
+            writer.remember("true".into()).await?;
             let write = session_text(&collection.delete_where("true").await?.positions);
             output::note(format_args!(
                 "the table is empty, so all {ours} rows are deleted; to take it back: vicinal undo -c {} --write {write}",
@@ -105,130 +156,95 @@ impl Copy {
             ));
             self.deleted += usize::try_from(ours).map_err(Error::new)?;
         }
-        self.bar = output::rows_bar(Some(ours + theirs), verb);
-        let mut pages = collection
-            .scroll()
-            .columns(self.layout.key.iter().map(|key| &key.name))
-            .page_rows(KEYS.into());
-        while let Some(rows) = pages.next_page().await? {
-            self.mend(&Vec::from_iter(self.writer.keys(&rows))).await?;
+        let theirs = Some(self.reads.relation.estimate()?).filter(|rows| *rows > 0);
+        let bar = output::rows_bar(theirs.map(|rows| rows + ours), verb);
+        Ok(Pass { ours: Some(writer.target.scroll(&[])), cursor: Cursor::default(), cause, bar })
+    }
+
+    /// Takes one page. False at the end.
+    pub(super) async fn step(&mut self, pass: &mut Pass) -> Result<bool, End> {
+        let Some(ours) = &mut pass.ours else {
+            let Some(page) = self.reads.after(&mut pass.cursor)? else {
+                return Ok(self.land(0).await.map(|()| false)?);
+            };
+            pass.bar.inc(page.keys.len() as u64);
+            return self.send(page, pass.cause).await.map(|()| true);
+        };
+        if let Some(rows) = ours.next_page().await? {
+            pass.bar.inc(rows.len() as u64);
+            let page = self.reads.lacking(&self.writer.target.keys(&rows))?;
+            self.send(page, Cause::Comparison).await?;
+        } else {
+            self.land(0).await?;
+            pass.ours = None;
         }
-        self.write(
-            Scope::Paged,
-            if ours == 0 { Wanted::All } else { Wanted::Absent },
-            &mut HashSet::new(),
-        )
-        .await?;
-        std::mem::replace(&mut self.bar, ProgressBar::hidden()).finish_and_clear();
-        if !self.writer.is_check {
-            output::note(self.summary());
+        Ok(true)
+    }
+
+    async fn send(&mut self, page: Page, cause: Cause) -> Result<(), End> {
+        if let Some(name) = page.first_vector() {
+            output::note(format_args!("column `{name}` has got its first vector"));
+            return Err(End::Changed);
         }
+        self.land(IN_FLIGHT - 1).await?;
+        self.flying.spawn(Arc::clone(&self.writer).write(page, cause));
         Ok(())
     }
 
-    /// `--check`.
-    pub(super) async fn check(&mut self) -> Result<(), Error> {
-        self.mend_all().await?;
-        for _ in 0..3 {
-            if (1..DOUBTS_MAX).contains(&self.doubts.len()) {
-                tokio::time::sleep(PAUSE).await;
-                let doubts = std::mem::take(&mut self.doubts);
-                (self.written, self.deleted) = (0, 0);
-                self.mend(&doubts).await?;
-            }
-        }
-        let Some(key) = self.doubts.first() else {
-            return output::line("all rows are equal").map_err(Error::new);
-        };
-        Err(Error::new(format!(
-            "{} rows are different or missing, and {} surplus; see id {}; let the sync catch up, or use --repair",
-            self.written,
-            self.deleted,
-            key.join(" of tenant ")
-        )))
-    }
-
-    /// Takes the keys of the good rows out of `gone`.
-    async fn write(
-        &mut self,
-        scope: Scope,
-        wanted: Wanted,
-        gone: &mut HashSet<Key>,
-    ) -> Result<(), Error> {
-        let source = Source::of_database(
-            &self.relation.name,
-            self.relation.rows(scope, None),
-            self.options.clone(),
-        );
-        let mut reader =
-            Reader::new(source.map_err(Error::new)?, self.layout.clone(), Repeats::default());
-        let mut flying = JoinSet::new();
-        let sent = async {
-            // What stays wrong with the table is found when it is opened again.
-            while let Some(chunk) = reader.next_chunk(self.size).map_err(Error::passing)? {
-                for row in chunk.bad {
-                    let which = row
-                        .id
-                        .map_or_else(|| format!("{:.200}", row.content), |id| format!("id {id}"));
-                    self.writer.refuse(&which, &row.reason)?;
-                }
-                for batch in chunk.batches {
-                    if !gone.is_empty() {
-                        self.writer.keys(&batch.rows).for_each(|key| _ = gone.remove(&key));
-                    }
-                    self.land(&mut flying, IN_FLIGHT - 1).await?;
-                    self.bar.inc(batch.rows.len() as u64);
-                    flying.spawn(Arc::clone(&self.writer).write(batch.rows, wanted));
-                }
-            }
-            Ok(())
-        };
-        // A write that is abandoned could land after a newer one.
-        let mut outcome = sent.await;
-        while !flying.is_empty() {
-            outcome = outcome.and(self.land(&mut flying, 0).await);
-        }
-        outcome
-    }
-
-    async fn land(
-        &mut self,
-        flying: &mut JoinSet<Result<Vec<Key>, Error>>,
-        left_max: usize,
-    ) -> Result<(), Error> {
-        while flying.len() > left_max
-            && let Some(outcome) = flying.join_next().await
+    /// Waits until so many writes are left.
+    pub(super) async fn land(&mut self, left_max: usize) -> Result<(), Error> {
+        while self.flying.len() > left_max
+            && let Some(outcome) = self.flying.join_next().await
         {
-            let written = outcome.map_err(Error::new)??;
+            let Done { written, deleted, .. } = outcome.map_err(Error::new)??;
             self.written += written.len();
-            self.doubt(written);
+            self.deleted += deleted.len();
+            if self.writer.is_check && self.doubts.len() < DOUBTS_MAX {
+                self.doubts.extend(written.into_iter().chain(deleted));
+            }
         }
         Ok(())
     }
 
-    fn doubt(&mut self, keys: Vec<Key>) {
-        if self.writer.is_check && self.doubts.len() < DOUBTS_MAX {
-            self.doubts.extend(keys);
-        }
+    /// After a failure. A write that is abandoned could land after a newer one.
+    pub(super) async fn drain(&mut self) {
+        while self.flying.join_next().await.is_some() {}
     }
 }
 
-fn spell_names(mut columns: Vec<&str>, renames: &[(String, String)]) -> String {
-    columns.sort_unstable();
-    let renames = renames.iter().map(|(from, to)| format!("({}, {})", quoted(from), quoted(to)));
-    format!("{} {}", list(columns.into_iter().map(quoted)), list(renames))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_names_of_a_shape_keep_their_spelling() {
-        let renames = [("Größe".to_owned(), "size".to_owned())];
-        assert_eq!(
-            spell_names(vec!["v", "size"], &renames),
-            r#"["size", "v"] [("Größe", "size")]"#
-        );
+/// One for each column whose model need not be awaited.
+async fn fillings(
+    job: &Job,
+    target: &Arc<Target>,
+    flaws: &Arc<Flaws>,
+) -> Result<Vec<Arc<Filling>>, Error> {
+    let mut all = Vec::new();
+    if job.aim == Aim::Check || target.sync.is_none() || job.policy() == Policy::Stop {
+        return Ok(all);
     }
+    for embedded in target.embedded.iter().filter(|embedded| embedded.is_nullable) {
+        let waits = job.waits_for(&format!("model {}", embedded.model));
+        let [at_retry, at_limit] = [waits.clone(), waits.clone()];
+        let builder = job
+            .connection
+            .builder()
+            .map_err(Error::new)?
+            .on_retry(move |error, _| at_retry.begin(error));
+        let builder = builder.wait_for_models(move |error, asked| {
+            at_limit.begin(error);
+            asked
+        });
+        let client =
+            builder.connect(&job.connection.address).await?.with_timeout(Some(FILLING_TIMEOUT));
+        all.push(Arc::new(Filling {
+            embedded: embedded.clone(),
+            target: Arc::clone(target),
+            collection: client.collection(job.collection()),
+            waits,
+            flaws: Arc::clone(flaws),
+            policy: job.policy(),
+            owed: Default::default(),
+        }));
+    }
+    Ok(all)
 }

@@ -1,12 +1,16 @@
-//! What a sync is asked to do, and what it remembers.
+//! What a sync is asked to do, and what it remembers from one attempt to the next.
 
-use super::patience::Patience;
+use super::events::Report;
+use super::flaws::Policy;
+use super::patience::{Patience, Waits};
+use super::recall::Recall;
+use super::saved::Saved;
 use crate::column_flags::ColumnArgs;
 use crate::import::address;
-use serde::{Deserialize, Serialize};
+use crate::table_flags::PartArgs;
 use std::collections::HashSet;
 use std::sync::Arc;
-use vicinal_sources::postgres::Postgres;
+use vicinal_sources::postgres::{Cursor, Postgres};
 use vicinal_sources::{Address, Error, System};
 use vicinal_terminal::connection::Connection;
 use vicinal_terminal::credentials::SourceCredentials;
@@ -25,7 +29,14 @@ pub struct TableArgs {
     #[arg(long, short = 'c', value_name = "NAME", requires = "table")]
     pub collection: Option<String>,
 
-    /// Name the table's bad rows, and keep them out of the collection. Otherwise the first one stops the sync.
+    #[command(flatten)]
+    pub(super) part: PartArgs,
+
+    /// Stop at the first row with a value that cannot be written. Otherwise it is kept without that value.
+    #[arg(long, requires = "table", conflicts_with = "skip_bad")]
+    stop_at_bad: bool,
+
+    /// Keep such rows out of the collection.
     #[arg(long, requires = "table")]
     pub(super) skip_bad: bool,
 
@@ -48,33 +59,22 @@ pub enum Aim {
     Remove,
 }
 
-/// What a sync keeps between two runs. Its position is the slot's.
-#[derive(Clone, Default, Serialize, Deserialize)]
-pub struct Saved {
-    pub(super) slot: String,
-    /// The database of Postgres that has the slot.
-    pub(super) origin: String,
-    /// The names of the table and the collection.
-    pub(super) pair: String,
-    /// The cluster and the number of the collection that it may write.
-    pub(super) owned: String,
-    /// The columns of that collection that come from the table.
-    pub(super) columns: Vec<String>,
-    /// A hash of both sides, as they were when all rows were compared. None while that is due.
-    pub(super) shape: Option<String>,
+/// Whether the state must be in a file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum FileNeed {
+    /// The server cannot store it.
+    Needed,
+    /// It lies with the collection.
+    Spare,
 }
 
-/// What a sync tells its caller.
-pub enum Event {
-    /// This must be on the disk before it goes on.
-    Save(Saved),
-    /// The collection has all commits before this time, in microseconds since 1970.
-    InStep(u64),
-    /// It waits because of this, or no longer does.
-    Waiting(Option<Failure>),
-}
+type Keep = Box<dyn Fn(&Saved, FileNeed) -> Result<(), Failure> + Send>;
 
-pub(super) type Report = Arc<dyn Fn(Event) -> Result<(), Failure> + Send + Sync>;
+#[derive(Clone)]
+pub(super) struct Bookmark {
+    pub(super) comparison: u64,
+    pub(super) cursor: Cursor,
+}
 
 /// A sync of one table.
 pub struct Job {
@@ -86,6 +86,15 @@ pub struct Job {
     pub saved: Saved,
     /// Gets its events.
     pub report: Report,
+    /// Puts its state on the disk, if it has a file or needs one.
+    pub keep: Keep,
+    /// How far the last comparison of all rows has come.
+    pub(super) bookmark: Option<Bookmark>,
+    pub(super) recall: Arc<Recall>,
+    /// Whether its flags have fitted the table.
+    pub(super) has_followed: bool,
+    /// What the last line says of the columns that cannot be followed.
+    pub(super) unfed: String,
     pub(super) address: Address,
     pub(super) args: TableArgs,
     pub(super) connection: Connection,
@@ -107,7 +116,12 @@ impl Job {
                 aim: Aim::Check,
                 overwrites: false,
                 saved: Saved::default(),
-                report: Arc::new(|_| Ok(())),
+                report: Arc::new(drop),
+                keep: Box::new(|_, _| Ok(())),
+                bookmark: None,
+                unfed: String::new(),
+                has_followed: false,
+                recall: Arc::default(),
                 address: address(url, credentials)?,
                 args: args.clone(),
                 connection: connection.clone(),
@@ -130,17 +144,33 @@ impl Job {
             )));
         }
         *saved = origin;
+        session.notes().iter().for_each(|note| self.say_once(note));
         Ok(session)
     }
 
-    pub(super) fn save(&self) -> Result<(), Error> {
-        (self.report)(Event::Save(self.saved.clone())).map_err(Error::new)
+    pub(super) fn collection(&self) -> &str {
+        self.args.collection.as_deref().unwrap_or_default()
     }
 
-    /// Has all rows compared, also if the process ends now.
-    pub(super) fn forget(&mut self) -> Result<(), Error> {
-        self.saved.shape = None;
-        self.save()
+    pub(super) fn policy(&self) -> Policy {
+        match (self.args.stop_at_bad, self.args.skip_bad) {
+            (true, _) => Policy::Stop,
+            (false, true) => Policy::LeaveOut,
+            (false, false) => Policy::KeepRow,
+        }
+    }
+
+    /// The waits that hold up all changes.
+    pub(super) fn waits(&self) -> Waits {
+        self.waits_for("changes")
+    }
+
+    pub(super) fn waits_for(&self, subject: &str) -> Waits {
+        Waits {
+            subject: subject.to_owned(),
+            report: Arc::clone(&self.report),
+            goes_on: self.aim == Aim::Follow,
+        }
     }
 
     pub(super) fn say_once(&mut self, note: &str) {

@@ -1,160 +1,133 @@
-//! Opens a table and its collection, and checks that they belong together.
+//! Opens a table and its collection, and checks that they belong together. It changes neither.
 
-use super::copy::Copy;
-use super::job::{Aim, Job};
-use super::writing::Writer;
-use crate::import::{self, Options};
+use super::job::Job;
+use super::target::Target;
 use std::sync::Arc;
-use vicinal_client::proto::{self, DescribeCollectionResponse as Described};
-use vicinal_client::{Client, Code, CollectionSpec, IdType, ScalarType, column_name};
-use vicinal_files::{Layout, Source};
+use vicinal_client::{Client, Code, column_name, proto};
 use vicinal_sources::Error;
-use vicinal_sources::postgres::{Relation, Scope, Slot};
-use vicinal_terminal::failure::Failure;
-use vicinal_terminal::scaling;
+use vicinal_sources::postgres::{Relation, Slot, Wanted};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// A check has no slot.
-pub(super) async fn open(job: &mut Job) -> Result<(Copy, Option<Slot>), Error> {
-    let options = Options { choices: job.args.column.choices(), ..Options::default() };
-    let Some((table, name)) = job.args.table.clone().zip(job.args.collection.clone()) else {
-        return Err(Error::new("name the table with --table, and its collection with -c"));
-    };
-    let builder = job.connection.builder().map_err(Error::new)?.wait_for_models(|_, asked| asked);
-    let client = builder.connect(&job.connection.address).await?;
-    let (collection, cluster) = (client.collection(&name), client.cluster_id().await?);
-    let before = match collection.describe().await {
-        Err(error) if error.code() == Code::NotFound && job.aim != Aim::Check => None,
-        described => Some(described?),
-    };
-    let tenant = before.as_ref().and_then(|of| scaling::shard_key(of.scaling.as_ref()?));
-    let tenant = options.choices.shard_key.as_deref().or(tenant);
-    let relation = Relation::open(job.connect()?, &table, tenant)?;
-    if options.choices.id.is_some()
-        || relation.key_integers()?.len() != 1 + usize::from(tenant.is_some())
-    {
-        return Err(Error::new(
-            "the log of Postgres names rows by their primary key alone; leave out --id, and use a shard key only if it is a part of that key",
-        ));
+/// The server, and the collection if it exists.
+pub(super) struct Destination {
+    pub(super) client: Client,
+    pub(super) cluster: String,
+    pub(super) target: Option<Target>,
+}
+
+pub(super) struct Pair {
+    pub(super) destination: Destination,
+    pub(super) relation: Relation,
+    pub(super) slot: Slot,
+}
+
+impl Destination {
+    /// The state that lies with the collection replaces the job's.
+    pub(super) async fn open(job: &mut Job) -> Result<Self, Error> {
+        if job.args.table.is_none() {
+            return Err(Error::new("name the table with --table, and its collection with -c"));
+        }
+        let builder =
+            job.connection.builder().map_err(Error::new)?.wait_for_models(|_, asked| asked);
+        let client = builder.connect(&job.connection.address).await?;
+        let target = match Target::open(&client, job.collection()).await {
+            Err(error) if error.code() == Code::NotFound => None,
+            target => Some(target?),
+        };
+        let opened = Self { cluster: client.cluster_id().await?, client, target };
+        let Some(sync) = opened.target.as_ref().and_then(|target| target.sync.as_ref()) else {
+            return Ok(opened);
+        };
+        let is_of_another = !job.saved.slot.is_empty()
+            && !opened.is_owned(job)
+            && !job.saved.pair.ends_with(&pair(job, ""));
+        if !sync.state.is_empty()
+            && !is_of_another
+            && (sync.is_supported || job.saved.slot.is_empty())
+        {
+            job.saved = serde_json::from_str(&sync.state).map_err(|error| {
+                Error::new(format!("the collection has the state of another kind of sync: {error}"))
+            })?;
+        } else if sync.is_supported && job.saved.position > 0 {
+            // The server may have lost the state, and rows with it.
+            job.saved.ask_comparison();
+        }
+        Ok(opened)
     }
-    let pair = format!("{} to {}/{name}", relation.name, job.connection.database());
-    if job.aim != Aim::Check {
-        check_ours(job, &pair, &cluster, before.as_ref())?;
+
+    /// What tells the collection from all others.
+    pub(super) fn identity(&self) -> Option<String> {
+        self.target
+            .as_ref()
+            .map(|target| format!("{}/{}", self.cluster, target.described.collection_id))
     }
-    let layout = lay_out(job, &client, &relation, &options).await.map_err(Error::new)?;
-    check_fit(job, &relation, &layout, before.as_ref())?;
-    let mut slot = None;
-    if job.aim != Aim::Check {
-        // A lost state leads to the same name, and so leaves no slot behind.
-        let hash = xxh3_64(format!("{cluster} {pair}").as_bytes());
-        let new = format!(
+
+    /// A lost state leads to the same name, and so leaves no slot behind.
+    pub(super) fn slot_name(&self, job: &Job, table: &str) -> String {
+        if !job.saved.slot.is_empty() {
+            return job.saved.slot.clone();
+        }
+        let hash = xxh3_64(format!("{} {}", self.cluster, pair(job, table)).as_bytes());
+        format!(
             "vicinal_{:.30}_{hash:016x}",
-            column_name(&name).to_lowercase().replace(['.', '-'], "_")
-        );
-        let own = Some(job.saved.slot.clone()).filter(|own| !own.is_empty()).unwrap_or(new);
-        if slot.insert(Slot::open(Arc::clone(&relation), &own)?).is_unbounded()? {
-            job.say_once("while this sync is stopped, its slot can fill the disk of Postgres; bound it with: ALTER SYSTEM SET max_slot_wal_keep_size = '10GB'; SELECT pg_reload_conf();");
-        }
-        (job.saved.slot, job.saved.pair) = (own, pair);
-        job.save()?;
+            column_name(job.collection()).to_lowercase().replace(['.', '-'], "_")
+        )
     }
-    if before.is_none() {
-        import::create(&client, layout.spec(&name), &options).await.map_err(Error::new)?;
+
+    fn is_owned(&self, job: &Job) -> bool {
+        self.identity().as_ref() == Some(&job.saved.owned)
     }
-    let described = match before {
-        Some(described) => described,
-        None => collection.describe().await?,
-    };
-    job.saved.owned = format!("{cluster}/{}", described.collection_id);
-    job.saved.columns = layout.column_names().map(str::to_owned).collect();
-    let writer = Writer::new(collection, &described, &layout, job);
-    let size = import::chunk_size(None, &layout, &options).map_err(Error::new)?;
-    Ok((Copy::new(relation, layout, size, writer, job)?, slot))
 }
 
-/// A sync deletes every row that the table lacks, so it must not get at another collection by a slip.
-fn check_ours(
-    job: &Job,
-    pair: &str,
-    cluster: &str,
-    before: Option<&Described>,
-) -> Result<(), Error> {
-    let saved = &job.saved;
-    let is_ours = |of: &Described| {
-        saved.pair == pair && saved.owned == format!("{cluster}/{}", of.collection_id)
-    };
-    let is_async = |of: &proto::Scaling| of.replication() == proto::Replication::Async;
-    Err(Error::new(match before {
-        _ if !saved.slot.is_empty() && saved.pair != pair => {
-            format!("the file of --state is for {}; name another, or end that sync with --remove", saved.pair)
-        }
-        Some(of) if of.scaling.as_ref().is_some_and(is_async) => {
-            "the collection has `replication: async`, and may lose writes that the slot has forgotten; make it quorum with `vicinal apply`".to_owned()
-        }
-        Some(of) if of.rows > 0 && !is_ours(of) && !job.overwrites => {
-            "the collection has rows that this sync has not written; --overwrite makes it equal to the table, and deletes its other rows".to_owned()
-        }
-        None if saved.shape.is_some() && !job.overwrites => {
-            "the collection of this sync is gone; check --address, or copy the table anew with --overwrite".to_owned()
-        }
-        Some(_) | None => return Ok(()),
-    }))
+impl Pair {
+    pub(super) async fn open(job: &mut Job) -> Result<Self, Error> {
+        let destination = Destination::open(job).await?;
+        let relation = Relation::open(job.connect()?, wanted(job))?;
+        let slot = Slot {
+            name: destination.slot_name(job, &relation.name),
+            session: Arc::clone(&relation.session),
+        };
+        Ok(Self { destination, relation, slot })
+    }
+
+    /// A sync deletes every row that the table lacks, so it must not get at another collection by a slip.
+    pub(super) async fn check_ours(&self, job: &Job) -> Result<(), Error> {
+        let saved = &job.saved;
+        let is_owned = self.destination.is_owned(job);
+        // Either may have been renamed.
+        let is_its_table = saved.table == self.relation.oid
+            || saved.pair.starts_with(&format!("{} to ", self.relation.name));
+        let is_async = |of: &proto::Scaling| of.replication() == proto::Replication::Async;
+        Err(Error::new(match &self.destination.target {
+            _ if !saved.slot.is_empty() && !is_owned && saved.pair != pair(job, &self.relation.name) => {
+                format!("the file of --state is for {}; name another, or end that sync with --remove", saved.pair)
+            }
+            Some(target) if target.described.scaling.as_ref().is_some_and(is_async) => {
+                "the collection has `replication: async`, and may lose writes that the slot has forgotten; make it quorum with `vicinal apply`".to_owned()
+            }
+            _ if job.overwrites || is_owned && is_its_table => return Ok(()),
+            Some(_) if is_owned && !saved.slot.is_empty() => {
+                format!("the collection belongs to the sync of {}; check --table, or give it this table's rows with --overwrite", saved.pair)
+            }
+            Some(target) if target.collection.count().await? > 0 => {
+                "the collection has rows that this sync has not written; --overwrite makes it equal to the table, and deletes its other rows".to_owned()
+            }
+            None if saved.is_established() || self.slot.position()?.is_some() => {
+                "the collection of this sync is gone; check --address, or copy the table anew with --overwrite".to_owned()
+            }
+            Some(_) | None => return Ok(()),
+        }))
+    }
 }
 
-async fn lay_out(
-    job: &mut Job,
-    client: &Client,
-    relation: &Arc<Relation>,
-    options: &Options,
-) -> Result<Layout, Failure> {
-    let name = job.args.collection.as_deref().unwrap_or_default();
-    let mut source = Source::of_database(
-        &relation.name,
-        relation.rows(Scope::Paged, None),
-        job.args.column.options()?,
-    )?;
-    let existing = import::existing(client, name, &source, options).await?;
-    import::survey(&mut source, existing.as_ref())?;
-    let (layout, _) = import::lay_out(&mut source, existing.as_ref(), options).await?;
-    source.notes().iter().chain(&layout.notes).for_each(|note| job.say_once(note));
-    if let Some(existing) = existing.filter(|_| job.aim != Aim::Check) {
-        import::add_text_index(&existing, &layout.text).await?;
+pub(super) fn wanted(job: &Job) -> Wanted<'_> {
+    Wanted {
+        table: job.args.table.as_deref().unwrap_or_default(),
+        condition: job.args.part.row_condition.as_deref(),
     }
-    Ok(layout)
 }
 
-fn check_fit(
-    job: &Job,
-    relation: &Relation,
-    layout: &Layout,
-    before: Option<&Described>,
-) -> Result<(), Error> {
-    let tenant =
-        layout.scalars.iter().find(|of| layout.key.as_ref().is_some_and(|key| key.name == of.name));
-    let texts = [
-        layout.ids.id_type() == IdType::String,
-        tenant.is_some_and(|of| of.scalar == ScalarType::String),
-    ];
-    if relation
-        .key_integers()?
-        .into_iter()
-        .zip(texts)
-        .any(|(is_integer, is_text)| !is_integer && !is_text)
-    {
-        return Err(Error::new(
-            "the table's key is text, and the collection has integers for it; sync into a new collection",
-        ));
-    }
-    // A renamed column of texts would otherwise wipe them, and their vectors.
-    let Some(declared) = before.map(CollectionSpec::of_description) else { return Ok(()) };
-    let is_lost = |name: &&String| {
-        declared.column_names().contains(&name.as_str())
-            && layout.column_names().all(|fed| fed != *name)
-    };
-    job.saved.columns.iter().find(is_lost).map_or(Ok(()), |name| {
-        Err(Error::new(format!(
-            "no column of {} gives `{name}` any more; name one with --rename COLUMN={name}, or drop it from the collection with `vicinal apply --drop-columns`",
-            relation.name
-        )))
-    })
+/// The names of both.
+pub(super) fn pair(job: &Job, table: &str) -> String {
+    format!("{table} to {}/{}", job.connection.database(), job.collection())
 }

@@ -1,268 +1,255 @@
-//! The calls of a sync to its collection. They wait out an outage, so that a long copy goes on.
+//! Makes the collection agree with one page of the table.
 
-use super::job::{Aim, Event, Job, Report};
+use super::filling::Filling;
+use super::flaws::{Flaw, Flaws, Lack, Policy};
+use super::patience::Waits;
+use super::recall::Recall;
+use super::target::{Embedded, Target};
 use crate::import::StoredRows;
-use futures_util::{StreamExt as _, TryStreamExt as _};
-use std::collections::BTreeMap;
+use crate::mirror::{self, places};
+use std::collections::HashSet;
 use std::sync::Arc;
-use std::time::Duration;
-use vicinal_client::proto::DescribeCollectionResponse as Described;
-use vicinal_client::{
-    Code, Collection, CollectionSpec, IdType, Ids, RowId, Rows, ScalarType, TenantKey,
-};
-use vicinal_files::Layout;
+use vicinal_client::{Client, Code, Filter, Rows};
+use vicinal_files::{ChunkSize, Layout, Place, ReadOptions, Reader, Repeats, Source};
 use vicinal_sources::Error;
-use vicinal_sources::postgres::Key;
-use vicinal_terminal::failure::Failure;
-use vicinal_terminal::output;
-use vicinal_types::frozen::{list, optional, quoted};
-use vicinal_types::limits::ID_BYTES_MAX;
+use vicinal_sources::postgres::{Key, Page, Tenancy};
 
-/// The wait before another attempt.
-pub(super) const PAUSE: Duration = Duration::from_secs(1);
+/// A smaller batch may pass after one of these, or show the bad row.
+const HALVED_AT: [Code; 4] =
+    [Code::InvalidArgument, Code::OutOfRange, Code::ResourceExhausted, Code::DeadlineExceeded];
 
-/// A delete names one tenant. So many are sent at once, and share a sync of the log.
-const CALLS_MAX: usize = 32;
+/// The rows of a write that brings recalled vectors, which the size of its page did not count.
+const RECALLED_ROWS: usize = 512;
 
 pub(super) struct Writer {
     /// Whether it only tells what it would write.
     pub(super) is_check: bool,
-    /// The collection's number and columns.
-    pub(super) shape: String,
-    stored: StoredRows,
-    id_type: IdType,
-    tenant: Option<(String, ScalarType)>,
-    skips_bad: bool,
-    /// None if any failure ends the sync.
-    report: Option<Report>,
+    /// It has the owner's token.
+    pub(super) client: Client,
+    pub(super) target: Arc<Target>,
+    pub(super) layout: Layout,
+    pub(super) options: ReadOptions,
+    pub(super) size: ChunkSize,
+    pub(super) stored: StoredRows,
+    pub(super) policy: Policy,
+    pub(super) flaws: Arc<Flaws>,
+    pub(super) fillings: Vec<Arc<Filling>>,
+    pub(super) recall: Arc<Recall>,
+    pub(super) waits: Waits,
 }
 
-/// Which rows are written.
+/// Why a page is written.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wanted {
-    All,
-    Absent,
-    /// Also the absent ones.
-    Different,
+pub(super) enum Cause {
+    /// The collection was empty, so nothing is compared.
+    Copy,
+    Comparison,
+    Change,
+    /// The model has refused its texts. The write waits for the model, to see if it still does.
+    Refusal,
+}
+
+/// What was done for a page. In a check, what would be.
+#[derive(Default)]
+pub(super) struct Done {
+    pub(super) written: Vec<Key>,
+    pub(super) deleted: Vec<Key>,
+    flaws: Vec<Flaw>,
 }
 
 impl Writer {
-    pub(super) fn new(
-        collection: Collection,
-        described: &Described,
-        layout: &Layout,
-        job: &Job,
-    ) -> Self {
-        let tenant = layout
-            .scalars
-            .iter()
-            .find(|of| layout.key.as_ref().is_some_and(|key| key.name == of.name));
-        Self {
-            is_check: job.aim == Aim::Check,
-            shape: shape(described),
-            stored: StoredRows::exact(collection, layout),
-            id_type: layout.ids.id_type(),
-            tenant: tenant.map(|of| (of.name.clone(), of.scalar)),
-            skips_bad: job.args.skip_bad,
-            report: (job.aim == Aim::Follow).then(|| Arc::clone(&job.report)),
+    /// Deletes come first, so that a text which has moved keeps its vector.
+    pub(super) async fn write(self: Arc<Self>, page: Page, cause: Cause) -> Result<Done, Error> {
+        let mut done = Done::default();
+        let batches = self.convert(&page, &mut done)?;
+        let Page { keys, absent, .. } = { page };
+        let mut doubted = absent.clone();
+        if self.target.tenancy == Tenancy::Outside && cause != Cause::Copy {
+            doubted.extend_from_slice(&keys);
+        } else {
+            doubted.extend(
+                done.flaws
+                    .iter()
+                    .filter(|flaw| flaw.lack == Lack::Row)
+                    .map(|flaw| flaw.key.clone()),
+            );
         }
-    }
-
-    pub(super) fn collection(&self) -> &Collection {
-        &self.stored.collection
-    }
-
-    pub(super) async fn has_changed(&self) -> Result<bool, Error> {
-        Ok(shape(&self.collection().describe_local().await?) != self.shape)
-    }
-
-    pub(super) fn keys(&self, rows: &Rows) -> impl Iterator<Item = Key> {
-        (0..rows.len()).map(|row| {
-            let id = match rows.ids().get(row) {
-                RowId::Int(id) => id.to_string(),
-                RowId::Str(id) => id,
-            };
-            let tenant = self.tenant.as_ref().and_then(|(name, _)| rows.key_in(name, row));
-            [id].into_iter()
-                .chain(
-                    tenant.map(
-                        |key| if let TenantKey::Str(key) = key { key } else { key.to_string() },
-                    ),
-                )
-                .collect()
-        })
-    }
-
-    /// Names a bad row, and fails unless such rows are skipped.
-    pub(super) fn refuse(&self, which: &str, reason: &str) -> Result<(), Error> {
-        if !self.skips_bad {
-            return Err(Error::new(format!(
-                "the row with {which} is refused: {reason}; mend it in Postgres, leave such rows out with --skip-bad, or sync into a new collection with --type or --leave-out"
-            )));
+        while let Err(error) = self.delete(&doubted, &batches, &mut done).await {
+            self.waits.bear(error).await?;
         }
-        output::note(format_args!("bad row: {which}: {reason}"));
+        self.upsert(batches, cause, &mut done).await?;
+        for lack in [Lack::Row, Lack::Value] {
+            self.flaws.replace(lack, keys.iter().chain(&absent), &done.flaws);
+        }
+        self.flaws.replace(Lack::Embedding, &done.deleted, &[]);
+        Ok(done)
+    }
+
+    /// Keeps the vectors of the rows that pass.
+    pub(super) async fn remember(&self, filter: Filter) -> vicinal_client::Result<()> {
+        for embedded in self.recalled() {
+            self.recall.remember(&self.target, embedded, filter.clone()).await?;
+        }
         Ok(())
     }
 
-    /// Returns the keys that were written. A batch that is refused is halved, to find its bad rows.
-    pub(super) async fn write(
-        self: Arc<Self>,
-        rows: Rows,
-        wanted: Wanted,
-    ) -> Result<Vec<Key>, Error> {
-        let (mut parts, mut written, mut has_waited) = (vec![rows], Vec::new(), false);
+    /// The columns whose vectors all come from a model.
+    fn recalled(&self) -> Vec<&Embedded> {
+        let is_fed = |name: &str| self.layout.column_names().any(|fed| fed == name);
+        self.target.embedded.iter().filter(|embedded| !is_fed(&embedded.column)).collect()
+    }
+
+    fn convert(&self, page: &Page, done: &mut Done) -> Result<Vec<Rows>, Error> {
+        let source = Source::of_database("the table", page.open(), self.options.clone())
+            .map_err(Error::new)?;
+        let lenient =
+            if self.policy == Policy::KeepRow { self.target.lenient() } else { Vec::new() };
+        let mut reader =
+            Reader::new(source, self.layout.clone(), Repeats::default()).lenient_in(lenient);
+        let key =
+            |place: &Place| page.keys[usize::try_from(place.row).expect("it is in memory")].clone();
+        let mut batches = Vec::new();
+        while let Some(chunk) = reader.next_chunk(self.size).map_err(Error::new)? {
+            for row in chunk.bad {
+                done.flaws.push(self.bad_row(key(&row.place), row.reason)?);
+            }
+            let gaps = chunk.gaps.into_iter();
+            done.flaws.extend(gaps.map(|gap| Flaw {
+                key: key(&gap.place),
+                lack: Lack::Value,
+                reason: gap.reason,
+            }));
+            batches.extend(chunk.batches.into_iter().map(|batch| batch.rows));
+        }
+        Ok(batches)
+    }
+
+    fn bad_row(&self, key: Key, reason: String) -> Result<Flaw, Error> {
+        if self.policy == Policy::Stop && !self.is_check {
+            return Err(Error::new(format!(
+                "the row with {key} is refused: {reason}; mend it in Postgres, go on without --stop-at-bad, or sync into a new collection with --type or --leave-out"
+            )));
+        }
+        Ok(Flaw { key, lack: Lack::Row, reason })
+    }
+
+    /// A batch that is refused is halved, to find its bad rows.
+    async fn upsert(
+        &self,
+        mut parts: Vec<Rows>,
+        cause: Cause,
+        done: &mut Done,
+    ) -> Result<(), Error> {
+        parts.reverse();
         while let Some(rows) = parts.pop() {
-            match self.try_write(&rows, wanted).await {
-                Ok(keys) => written.extend(keys),
-                Err(error)
-                    if [
-                        Code::InvalidArgument,
-                        Code::OutOfRange,
-                        Code::ResourceExhausted,
-                        Code::DeadlineExceeded,
-                    ]
-                    .contains(&error.code())
-                        && rows.len() > 1 =>
-                {
-                    let all = Vec::from_iter((0..).take(rows.len()));
+            match self.try_upsert(&rows, cause).await {
+                Ok(keys) => done.written.extend(keys),
+                Err(error) if HALVED_AT.contains(&error.code()) && rows.len() > 1 => {
+                    let all = places(&rows, |_| true);
                     parts.extend(all.rchunks(all.len().div_ceil(2)).map(|half| rows.take(half)));
                 }
                 Err(error)
-                    if error.code() == Code::InvalidArgument && !self.has_changed().await? =>
+                    if error.code() == Code::InvalidArgument
+                        && !self.target.has_changed(&self.client).await? =>
                 {
-                    let key = self.keys(&rows).next().unwrap_or_default();
-                    self.refuse(&format!("id {}", key.join(" of tenant ")), &error.to_string())?;
-                    self.delete([key]).await?;
+                    let key = self.target.key(&rows, 0);
+                    done.flaws.push(self.bad_row(key.clone(), error.to_string())?);
+                    self.delete(&[key], &[], done).await?;
                 }
                 Err(error) => {
-                    let error = Error::from(error);
-                    let Some(report) = self.report.as_ref().filter(|_| error.is_passing) else {
-                        return Err(error);
-                    };
-                    report(Event::Waiting(Some(Failure::new(error)))).map_err(Error::new)?;
-                    tokio::time::sleep(PAUSE).await;
-                    has_waited = true;
+                    self.waits.bear(error).await?;
                     parts.push(rows);
                 }
             }
         }
-        let waited = self.report.as_ref().filter(|_| has_waited);
-        waited
-            .map_or(Ok(()), |report| report(Event::Waiting(None)))
-            .map(|()| written)
-            .map_err(Error::new)
+        Ok(())
     }
 
-    async fn try_write(&self, rows: &Rows, wanted: Wanted) -> vicinal_client::Result<Vec<Key>> {
-        let rows = if wanted == Wanted::All {
-            rows.clone()
-        } else {
-            let found = self.stored.find(rows, &Vec::from_iter(0..rows.len())).await?;
-            let others = found.others.into_iter().filter(|_| wanted == Wanted::Different);
-            rows.take(&Vec::from_iter(others.chain(found.absent).flat_map(u32::try_from)))
-        };
-        let keys = Vec::from_iter(self.keys(&rows));
-        if !self.is_check
-            && !keys.is_empty()
-            && !self.collection().upsert(rows).await?.left_out.is_empty()
-        {
-            return Err(vicinal_client::Error::Invalid(
-                "its id belongs to a row that your row rule hides".to_owned(),
-            ));
-        }
-        Ok(keys)
-    }
-
-    /// Returns those of the keys that had a row.
-    pub(super) async fn delete(
-        &self,
-        keys: impl IntoIterator<Item = Key>,
-    ) -> Result<Vec<Key>, Error> {
-        let mut tenants = BTreeMap::<_, Vec<_>>::new();
-        // The table may have had a key that no row of ours can have.
-        for mut key in keys.into_iter().filter(|key| (1..=ID_BYTES_MAX).contains(&key[0].len())) {
-            tenants.entry(key.split_off(1).pop()).or_default().extend(key);
-        }
-        let calls =
-            Vec::from_iter(tenants.into_iter().map(|(tenant, ids)| self.delete_of(tenant, ids)));
-        futures_util::stream::iter(calls).buffer_unordered(CALLS_MAX).try_concat().await
-    }
-
-    async fn delete_of(&self, tenant: Option<String>, ids: Vec<String>) -> Result<Vec<Key>, Error> {
-        let ids = match self.id_type {
-            IdType::String => Ids::Str(ids),
-            IdType::Int64 => Ids::Int(ids.iter().flat_map(|id| id.parse()).collect()),
-        };
-        let tenant = tenant.zip(self.tenant.as_ref()).map(|(key, (_, scalar))| {
-            let number = key.parse().ok().filter(|_| *scalar != ScalarType::String);
-            self.collection().tenant(number.map_or(TenantKey::Str(key), TenantKey::Int))
-        });
-        let found = match &tenant {
-            Some(tenant) => {
-                match tenant.get(ids, &Vec::from_iter(self.tenant.iter().map(|of| &*of.0))).await {
-                    // Nor can it have this tenant.
-                    Err(error) if error.code() == Code::InvalidArgument => return Ok(Vec::new()),
-                    found => found?,
-                }
+    async fn try_upsert(&self, rows: &Rows, cause: Cause) -> vicinal_client::Result<Vec<Key>> {
+        let chosen = match cause {
+            Cause::Copy | Cause::Refusal => places(rows, |_| true),
+            Cause::Comparison | Cause::Change => {
+                let found = self.stored.find(rows, &Vec::from_iter(0..rows.len())).await?;
+                found.others.into_iter().chain(found.absent).flat_map(u32::try_from).collect()
             }
-            None => self.collection().get(ids, &[]).await?,
         };
-        match tenant {
-            _ if self.is_check || found.is_empty() => {}
-            Some(tenant) => _ = tenant.delete(found.ids().clone()).await?,
-            None => _ = self.collection().delete(found.ids().clone()).await?,
+        let keys = Vec::from_iter(chosen.iter().map(|row| self.target.key(rows, *row as usize)));
+        if self.is_check || keys.is_empty() {
+            return Ok(keys);
         }
-        Ok(self.keys(&found).collect())
+        self.flaws.replace(Lack::Embedding, &keys, &[]);
+        let sent = self.send(rows, &chosen, cause).await;
+        // Also after a failure: the write may have been applied, and its repeat then finds no difference.
+        for filling in &self.fillings {
+            let written = chosen.iter().zip(&keys);
+            let with_text =
+                written.filter(|(row, _)| filling.embedded.text(rows, **row as usize).is_some());
+            match cause {
+                Cause::Change => filling.add(with_text.map(|(_, key)| key.clone())),
+                Cause::Copy | Cause::Comparison => filling.add_unlisted(),
+                Cause::Refusal => {}
+            }
+        }
+        sent.map(|()| keys)
     }
-}
 
-/// The state file has a hash of this, so its spelling stays as it is.
-fn shape(described: &Described) -> String {
-    let spec = CollectionSpec::of_description(described);
-    let names = list(spec.column_names().into_iter().map(quoted));
-    let columns = described.spec.iter().flat_map(|spec| &spec.columns);
-    let types = columns.map(|column| optional(vicinal_client::scalar_type(column).map(spell_type)));
-    format!("{} {names} {}", described.collection_id, list(types))
-}
-
-fn spell_type(scalar: ScalarType) -> String {
-    let name = match scalar {
-        ScalarType::Bool => "Bool",
-        ScalarType::Int8 => "Int8",
-        ScalarType::Int16 => "Int16",
-        ScalarType::Int32 => "Int32",
-        ScalarType::Int64 => "Int64",
-        ScalarType::Float32 => "Float32",
-        ScalarType::Float64 => "Float64",
-        ScalarType::String => "String",
-        ScalarType::Timestamp => "Timestamp",
-        ScalarType::Json => "Json",
-        ScalarType::Array(item) => return format!("Array({})", spell_type(item.scalar())),
-    };
-    name.to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use vicinal_client::proto;
-
-    #[test]
-    fn the_shape_of_a_collection_keeps_its_spelling() {
-        let column = |number: i32| proto::ScalarColumn {
-            name: format!("c{number}"),
-            r#type: number,
-            is_array: number == 4,
-            ..Default::default()
+    async fn send(&self, rows: &Rows, chosen: &[u32], cause: Cause) -> vicinal_client::Result<()> {
+        let waits_for_model = self.fillings.is_empty() || cause == Cause::Refusal;
+        let client = if waits_for_model {
+            self.client.clone()
+        } else {
+            self.client.clone().embedding_later()
         };
-        let spec =
-            proto::CollectionSpec { columns: (1..=10).map(column).collect(), ..Default::default() };
-        let described = Described { collection_id: 7, spec: Some(spec), ..Default::default() };
-        let expected = [
-            r#"7 ["c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8", "c9", "c10"]"#,
-            "[Some(Bool), Some(Int64), Some(Float64), Some(Array(String)), Some(Timestamp),",
-            "Some(Json), Some(Int8), Some(Int16), Some(Int32), Some(Float32)]",
-        ];
-        assert_eq!(shape(&described), expected.join(" "));
+        let mirror = self.mirror(&client);
+        if self.target.embedded.is_empty() {
+            return mirror.upsert(rows, chosen).await;
+        }
+        for chosen in chosen.chunks(RECALLED_ROWS) {
+            let complete = |rows, embedded| self.recall.complete(&self.target, embedded, rows);
+            let rows = self.recalled().into_iter().fold(rows.take(chosen), complete);
+            mirror.upsert(&rows, &places(&rows, |_| true)).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes our rows of some keys, unless they are among the batches.
+    async fn delete(
+        &self,
+        keys: &[Key],
+        batches: &[Rows],
+        done: &mut Done,
+    ) -> vicinal_client::Result<()> {
+        let ids = self.target.ids(keys);
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let mirror = self.mirror(&self.client);
+        let doubted: HashSet<_> = keys.iter().collect();
+        let mut wanted = HashSet::new();
+        for rows in batches {
+            wanted.extend((0..rows.len()).map(|row| mirror.name(rows, row)));
+        }
+        let mut pages = self.target.scroll(&[]).filter(self.target.filter(keys));
+        while let Some(rows) = pages.next_page().await? {
+            let is_stale = |row| {
+                doubted.contains(&self.target.key(&rows, row))
+                    && !wanted.contains(&mirror.name(&rows, row))
+            };
+            let stale = places(&rows, is_stale);
+            let keys = self.target.keys(&rows.take(&stale));
+            if !self.is_check && !stale.is_empty() {
+                self.remember(self.target.filter(&keys)).await?;
+                mirror.delete(&rows, &stale).await?;
+            }
+            done.deleted.extend(keys);
+        }
+        Ok(())
+    }
+
+    fn mirror(&self, client: &Client) -> mirror::Writer {
+        mirror::Writer::new(
+            client.collection(self.target.collection.name()),
+            self.target.shard_key(),
+        )
     }
 }

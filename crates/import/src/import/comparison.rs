@@ -1,6 +1,7 @@
 //! Compares a file's rows with the collection's rows that have the same ids.
 
 use super::options::CHUNK;
+use futures_util::StreamExt as _;
 use half::{bf16, f16};
 use std::collections::BTreeMap;
 use vicinal_client::{
@@ -12,6 +13,9 @@ use vicinal_files::{Layout, MultiColumn, SparseColumn};
 /// Rows of one lookup whose size the declaration does not tell. The longest sparse vectors of a
 /// column then fill half a message.
 const UNSIZED_ROWS_MAX: usize = 256;
+
+/// A lookup names one tenant. So many are sent at once.
+const CALLS_MAX: usize = 8;
 
 /// The columns by which the rows of a collection are recognised.
 pub(crate) struct StoredRows {
@@ -108,12 +112,16 @@ impl StoredRows {
         let parts = tenants
             .iter()
             .flat_map(|(key, all)| all.chunks(self.rows_max).zip(std::iter::repeat(key)));
-        for (places, key) in parts.collect::<Vec<_>>() {
-            let ids = ids_at(rows.ids(), places);
-            let stored = match key {
-                Some(key) => self.collection.tenant(key.clone()).get(ids, &columns).await?,
-                None => self.collection.get(ids, &columns).await?,
-            };
+        let parts = Vec::from_iter(parts);
+        let calls = Vec::from_iter(
+            parts
+                .iter()
+                .map(|(places, key)| self.get(key.as_ref(), ids_at(rows.ids(), places), &columns)),
+        );
+        let mut answers =
+            futures_util::stream::iter(calls).buffered(tenants.len().clamp(1, CALLS_MAX));
+        for (places, _) in parts.clone() {
+            let stored = answers.next().await.expect("each part has a call")?;
             // The answer keeps the order of the ids and omits missing ones.
             let mut at = 0;
             for &place in places {
@@ -131,6 +139,18 @@ impl StoredRows {
         found.others.sort_unstable();
         found.absent.sort_unstable();
         Ok(found)
+    }
+
+    async fn get(
+        &self,
+        key: Option<&TenantKey>,
+        ids: Ids,
+        columns: &[&str],
+    ) -> vicinal_client::Result<Rows> {
+        match key {
+            Some(key) => self.collection.tenant(key.clone()).get(ids, columns).await,
+            None => self.collection.get(ids, columns).await,
+        }
     }
 
     fn key(&self, rows: &Rows, row: usize) -> Option<TenantKey> {

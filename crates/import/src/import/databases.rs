@@ -4,10 +4,13 @@ use super::load::{finish, load_undoably, seconds_since};
 use super::options::{Mode, Options};
 use super::writing::Loaded;
 use crate::file_flags::FileArgs;
+use crate::table_flags::PartArgs;
 use vicinal_client::{Client, ScalarType};
 use vicinal_files::Source;
-use vicinal_sources::postgres::{Postgres, Relation};
-use vicinal_sources::{Address, Move, Payload, Secrets, System, open_chroma, open_qdrant};
+use vicinal_sources::postgres::{Pace, Postgres, Relation, Wanted};
+use vicinal_sources::{
+    Address, Database, Error, Move, Payload, Secrets, System, open_chroma, open_qdrant,
+};
 use vicinal_terminal::connection::Target;
 use vicinal_terminal::credentials::SourceCredentials;
 use vicinal_terminal::failure::Failure;
@@ -18,6 +21,7 @@ use vicinal_types::{Clock as _, SystemClock};
 pub(super) struct Job<'a> {
     pub(super) address: Address,
     pub(super) table: Option<&'a str>,
+    pub(super) part: &'a PartArgs,
     pub(super) files: &'a FileArgs,
     pub(super) target: &'a Target,
     pub(super) options: Options,
@@ -63,24 +67,50 @@ impl Job<'_> {
 
     /// Also returns the rows of the source.
     async fn copy(&self, client: &Client) -> Result<(Loaded, u64), Failure> {
-        let Self { address, options, .. } = self;
+        let address = &self.address;
+        let mut options = self.options.clone();
         let payload = |name: &str| {
             let is_whole = options.choices.types.contains(&(name.to_owned(), ScalarType::Json));
             if is_whole { Payload::Whole } else { Payload::Columns }
         };
-        let (table, tenant) =
-            (self.table.unwrap_or_default(), options.choices.shard_key.as_deref());
         let database = match address.system {
             System::Milvus => return self.copy_milvus(client).await,
             System::Qdrant => open_qdrant(address, payload("payload")),
             System::Chroma => open_chroma(address, payload("metadata")),
-            System::Postgres => Postgres::connect(address)
-                .and_then(|session| Relation::open(session, table, tenant)?.snapshot()),
+            System::Postgres => self.open_table(self.pace(client).await, &mut options),
         };
         let database = database.map_err(Failure::new)?;
         let source = Source::of_database(&database.name, database.open, self.files.options()?)?;
-        let loaded = load_undoably(client, self.target, source, options).await?;
+        let loaded = load_undoably(client, self.target, source, &options).await?;
         Ok((loaded, (database.count)().map_err(Failure::new)?))
+    }
+
+    /// A model or `--rate` would keep the table locked for long.
+    async fn pace(&self, client: &Client) -> Pace {
+        let described = client.collection(&self.target.collection).describe().await;
+        let has_model = self.options.choices.embed.is_some()
+            || described.is_ok_and(|of| !of.embeddings.is_empty());
+        match has_model || self.options.rate.is_some() {
+            true => Pace::Slow { rows_max: self.files.limit.unwrap_or(u64::MAX) },
+            false => Pace::Fast,
+        }
+    }
+
+    fn open_table(&self, pace: Pace, options: &mut Options) -> Result<Database, Error> {
+        let session = Postgres::connect(&self.address)?;
+        session.notes().iter().for_each(output::note);
+        let wanted = Wanted {
+            table: self.table.unwrap_or_default(),
+            condition: self.part.row_condition.as_deref(),
+        };
+        let mut relation = Relation::open(session, wanted)?;
+        let tenant = options.choices.shard_key.as_ref().and_then(|name| relation.place(name));
+        // Without a key, the ids are found as in a file.
+        let _keys = relation.keys(tenant);
+        self.part.check(&relation, &self.files.column)?;
+        options.choices.leave_out.extend(self.part.narrow(&mut relation, &self.files.column));
+        relation.prepare()?;
+        relation.snapshot(pace)
     }
 
     async fn copy_milvus(&self, client: &Client) -> Result<(Loaded, u64), Failure> {

@@ -57,13 +57,20 @@ fn check_model(
     options: &Options,
 ) -> Result<(), Failure> {
     let Some(EmbedChoice { model, from }) = &options.choices.embed else { return Ok(()) };
+    let is_meant = |has: &String, typed: &String| {
+        has == typed || has.eq_ignore_ascii_case(&column_name(typed))
+    };
+    // The first column alone names the model too.
     let is_it = |embed: &proto::Embedding| {
+        let mut sources = std::iter::once(&embed.from).chain(&embed.also_from);
         embed.model == *model
-            && (embed.from == *from || embed.from.eq_ignore_ascii_case(&column_name(from)))
+            && (is_meant(&embed.from, &from.join(","))
+                || from.iter().all(|typed| sources.next().is_some_and(|has| is_meant(has, typed))))
     };
     if has.iter().filter_map(|column| column.embed.as_ref()).any(is_it) {
         return Ok(());
     }
+    let from = from.join("`, `");
     Err(Failure::new(format!(
         "collection `{name}` exists, and no column is embedded from `{from}` by model `{model}`; leave out --embed, or add such a column with `vicinal embed`"
     )))

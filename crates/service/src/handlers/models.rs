@@ -107,7 +107,8 @@ impl Service {
             if column.dimension == 0 {
                 let cancel =
                     self.local.cancel(call, options.map_or(0, |options| options.timeout_ms));
-                let dim = waited(call, &cancel, Box::pin(model.dim(cancel.cancel().time_left()))).await?;
+                let dim =
+                    waited(call, &cancel, Box::pin(model.dim(cancel.cancel().time_left()))).await?;
                 column.dimension = u32::try_from(dim).unwrap_or(u32::MAX);
             }
         }

@@ -1,6 +1,6 @@
 //! What each type of Postgres becomes, and how it is selected and decoded.
 
-use super::connection::Postgres;
+use super::connection::{Postgres, oid};
 use crate::error::Result;
 use postgres_protocol::escape::escape_identifier;
 use tokio_postgres::Row;
@@ -19,6 +19,7 @@ const COLUMNS: &str = "
         FROM typed JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A'
     )
     SELECT attname::text AS name, typname::text AS base, format_type(type, -1) AS spelled, modifier,
+        attnum AS number, typsend::text AS send, has_column_privilege($1, attnum, 'SELECT') AS is_readable,
         typcategory::text AS category, CASE depth WHEN 0 THEN 0 ELSE greatest(depth, declared) END AS depth,
         (SELECT opcname::text FROM pg_depend JOIN pg_index ON indexrelid = objid JOIN pg_opclass c ON c.oid = indclass[0]
          WHERE classid = 'pg_class'::regclass AND refobjid = $1 AND refobjsubid = attnum AND indkey[0] IN (0, attnum)
@@ -26,11 +27,23 @@ const COLUMNS: &str = "
          ORDER BY objid LIMIT 1) AS class
     FROM typed JOIN pg_type t ON t.oid = type WHERE typtype <> 'd' AND typcategory <> 'A' ORDER BY attnum";
 
+pub(super) const NULL: &str = "NULL::text";
+
 /// From 1970 to 2000, where the timestamps of Postgres begin.
 const EPOCH_US: i64 = 946_684_800_000_000;
 
-pub(super) struct Column {
-    pub(super) field: Field,
+/// A column of a table or view.
+pub struct Column {
+    /// What it becomes. A sync may give it the name that it had earlier.
+    pub field: Field,
+    /// Its name in Postgres.
+    pub name: String,
+    /// Its number there, which a rename keeps. 0 if the table lacks it.
+    pub number: i16,
+    /// Whether the role may read it.
+    pub is_readable: bool,
+    /// What the user should hear if it is copied.
+    pub(super) note: Option<String>,
     /// Its name in a statement.
     pub(super) quoted: String,
     /// The name of its type, and that in a statement. An array has `[]` behind the first.
@@ -56,62 +69,99 @@ pub(super) enum Wire {
     Numbers(NumberType),
 }
 
-/// The columns of the relation with this oid and this name in statements.
-pub(super) fn read(
-    session: &Postgres,
-    oid: u32,
-    name: &str,
-    notes: &mut Vec<String>,
-) -> Result<Vec<Column>> {
-    let mut columns = Vec::new();
-    for row in session.all(COLUMNS, &[&oid])? {
-        let mut column = scalar(&row);
-        let own = column.field.name.clone();
-        if column.base.starts_with("numeric") && !has_room(row.get("modifier")) {
-            notes.push(format!(
-                "column `{own}` keeps 15 digits as a number; --type {own}=string keeps all"
-            ));
+impl Column {
+    /// A column that the table lacks. All its values are null.
+    pub fn absent(name: &str, scalar: ScalarType) -> Self {
+        Self {
+            field: Field { scalar: Some(scalar), ..Field::untyped(name) },
+            name: name.to_owned(),
+            number: 0,
+            is_readable: true,
+            note: None,
+            quoted: String::new(),
+            base: String::new(),
+            spelled: String::new(),
+            selected: NULL.to_owned(),
+            wire: Wire::Text,
         }
-        if let Some(mut declared) = vectors(&row) {
-            if declared.form == VectorForm::Sparse
-                && declared.metric.clone().is_some_and(|of| of != Ok(Metric::InnerProduct))
-            {
-                notes.push(format!("sparse column `{own}` is searched by inner product, unlike its index in Postgres"));
-            }
-            let Column { quoted, spelled, .. } = &column;
-            if declared.len == 0 && declared.form != VectorForm::Sparse {
-                let first = if declared.form == VectorForm::Multi { "[1]" } else { "" };
-                let query = format!(
-                    "SELECT cardinality({quoted}{first}::real[]) FROM {name} t WHERE {quoted}{first} IS NOT NULL LIMIT 1"
-                );
-                declared.len =
-                    session.all(&query, &[])?.first().map_or(0, |row| length(row.get(0)));
-            }
-            (column.selected, column.wire) = match (declared.form, &*column.base) {
-                (VectorForm::Dense, "vector") => {
-                    (format!("{quoted}::{spelled}"), Wire::Numbers(NumberType::F32))
-                }
-                (VectorForm::Dense, "halfvec") => {
-                    (format!("{quoted}::{spelled}"), Wire::Numbers(NumberType::F16))
-                }
-                (VectorForm::Dense, _) => {
-                    (format!("{quoted}::varbit"), Wire::Numbers(NumberType::U8))
-                }
-                _ => (format!("{quoted}::text"), Wire::Text),
-            };
-            if declared.len == 0 && declared.form != VectorForm::Sparse {
-                notes.push(format!("column `{own}` has neither a dimension nor a value; declare it, as with vector(384)"));
-                column.field.foreign_type = Some("vector without a dimension".to_owned());
-            } else {
-                column.field.vectors = Some(declared);
-            }
-        }
-        columns.push(column);
     }
-    Ok(columns)
+
+    /// Lets no statement read it. All its values are then null.
+    pub fn pass_over(&mut self) {
+        NULL.clone_into(&mut self.selected);
+        self.note = None;
+    }
+
+    /// Whether statements read it.
+    pub fn is_read(&self) -> bool {
+        self.selected != NULL
+    }
+
+    /// Whether a name that a user has typed, or that a collection has, may mean it.
+    pub fn is_named(&self, typed: &str) -> bool {
+        let own = &self.field.name;
+        own.eq_ignore_ascii_case(typed)
+            || vicinal_client::column_name(own).eq_ignore_ascii_case(typed)
+    }
+
+    /// Whether it holds vectors whose dimension is not known.
+    pub fn lacks_dimension(&self) -> bool {
+        let declared = self.field.vectors.as_ref();
+        declared.is_some_and(|of| of.len == 0 && of.form != VectorForm::Sparse)
+    }
+
+    /// The expression for its vector, or for the first of several.
+    pub(super) fn first_vector(&self) -> String {
+        format!("{}{}", self.quoted, if self.base.ends_with("[]") { "[1]" } else { "" })
+    }
+
+    /// Its field for a reader.
+    pub(super) fn declared(&self) -> Field {
+        let mut field = self.field.clone();
+        if self.lacks_dimension() {
+            field.vectors = None;
+            field.foreign_type = Some("vector without a dimension".to_owned());
+        }
+        field
+    }
 }
 
-fn length(modifier: i32) -> usize {
+/// The columns of a relation.
+pub(super) fn read(session: &Postgres, relation: u32) -> Result<Vec<Column>> {
+    Ok(session.all(COLUMNS, &[oid(&relation)])?.iter().map(column).collect())
+}
+
+fn column(row: &Row) -> Column {
+    let mut column = scalar(row);
+    let Column { ref name, ref quoted, ref base, .. } = column;
+    if base.starts_with("numeric") && !has_room(row.get("modifier")) {
+        column.note = Some(format!(
+            "column `{name}` keeps 15 digits as a number; --type {name}=string keeps all"
+        ));
+    }
+    let Some(declared) = vectors(row) else { return column };
+    if declared.form == VectorForm::Sparse
+        && declared.metric.clone().is_some_and(|of| of != Ok(Metric::InnerProduct))
+    {
+        column.note = Some(format!(
+            "sparse column `{name}` is searched by inner product, unlike its index in Postgres"
+        ));
+    }
+    column.wire = match (declared.form, &**base) {
+        (VectorForm::Dense, "vector") => Wire::Numbers(NumberType::F32),
+        (VectorForm::Dense, "halfvec") => Wire::Numbers(NumberType::F16),
+        (VectorForm::Dense, _) => Wire::Numbers(NumberType::U8),
+        (VectorForm::Sparse | VectorForm::Multi, _) => Wire::Text,
+    };
+    column.selected = match column.wire == Wire::Text {
+        true => format!("{quoted}::text"),
+        false => format!("{}({quoted})", row.get::<_, &str>("send")),
+    };
+    column.field.vectors = Some(declared);
+    column
+}
+
+pub(super) fn length(modifier: i32) -> usize {
     modifier.try_into().unwrap_or(0)
 }
 
@@ -159,7 +209,18 @@ fn scalar(row: &Row) -> Column {
         Field { scalar: Some(scalar), ..Field::untyped(name) },
         base.to_owned() + &"[]".repeat(length(depth)),
     );
-    Column { field, quoted, base, spelled: row.get("spelled"), selected, wire }
+    Column {
+        field,
+        name: name.to_owned(),
+        number: row.get("number"),
+        is_readable: row.get("is_readable"),
+        note: None,
+        quoted,
+        base,
+        spelled: row.get("spelled"),
+        selected,
+        wire,
+    }
 }
 
 fn vectors(row: &Row) -> Option<Declared> {
@@ -219,5 +280,43 @@ impl Wire {
             Self::Json => Cell::Json(text()?),
             Self::Numbers(number) => Cell::Numbers(number, swapped),
         })
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::big_endian_bytes, reason = "the protocol of Postgres")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_numeric_is_an_integer_only_if_all_its_values_are() {
+        let modifier = |digits: i32, fraction: i32| digits * 65_536 + fraction + 4;
+        let all = [modifier(18, 0), modifier(19, 0), modifier(15, 2), modifier(16, 2), -1];
+        assert_eq!(all.map(is_whole), [true, false, false, false, false]);
+        assert_eq!(all.map(has_room), [true, false, true, false, false]);
+    }
+
+    #[test]
+    fn binary_values_become_cells_or_are_refused() {
+        let moment =
+            |micros: i64, cell| assert!(Wire::Timestamp.cell(&micros.to_be_bytes(), &[]) == cell);
+        moment(-EPOCH_US, Some(Cell::Timestamp(0)));
+        moment(i64::MAX, Some(Cell::Text("infinity".into())));
+        moment(i64::MAX - 1, None);
+        assert!(Wire::Int.cell(&[0; 4], &[]).is_none());
+        assert!(Wire::Text.cell(&[0xff], &[]).is_none());
+    }
+
+    #[test]
+    fn vectors_lose_their_head_and_change_their_order_of_bytes() {
+        let mut swapped = Vec::new();
+        for (number, expected) in [
+            (NumberType::F32, [4, 3, 2, 1]),
+            (NumberType::F16, [2, 1, 4, 3]),
+            (NumberType::U8, [1, 2, 3, 4]),
+        ] {
+            Wire::Numbers(number).swap(&[9, 9, 9, 9, 1, 2, 3, 4], &mut swapped);
+            assert_eq!(swapped, expected);
+        }
     }
 }

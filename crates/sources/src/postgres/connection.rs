@@ -1,29 +1,57 @@
-//! A session, found by the URL, the variables and the password file of psql.
+//! A session that leaves nothing behind: no setting, no prepared statement and no open transaction.
+//! Behind a pooler, the application's queries come next on the same connection.
 
-use super::tls;
-use crate::address::{Address, Secrets};
+use super::dialing::{self, Dialed};
+use crate::address::Address;
 use crate::error::{Error, Result};
-use crate::pages::{CONNECT_TIMEOUT, RUNTIME, wait};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use std::collections::BTreeMap;
+use crate::pages::wait;
 use std::sync::Arc;
-use tokio_postgres::config::Host;
-use tokio_postgres::types::ToSql;
-use tokio_postgres::{Client, Config, Row};
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio_postgres::error::SqlState;
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Client, Row};
 
-/// Values print alike whatever the role's settings are. A policy fails a query instead of hiding rows.
-const SETTINGS: &str = "
-    SELECT set_config(name, value, false) FROM pg_settings JOIN (VALUES
-        ('TimeZone', 'UTC'), ('DateStyle', 'ISO'), ('IntervalStyle', 'postgres'), ('bytea_output', 'hex'),
-        ('extra_float_digits', '3'), ('row_security', 'off'), ('jit', 'off'), ('statement_timeout', '0'),
-        ('transaction_timeout', '0'), ('idle_in_transaction_session_timeout', '0'),
-        ('default_transaction_isolation', 'read committed')
-    ) AS wanted (name, value) USING (name)";
+/// Values print alike whatever the role's settings are.
+pub(super) const SPELLING: [&str; 5] = [
+    "TimeZone = 'UTC'",
+    "DateStyle = 'ISO'",
+    "IntervalStyle = 'postgres'",
+    "bytea_output = 'hex'",
+    "extra_float_digits = 3",
+];
+
+/// A policy fails a query instead of hiding rows. We give up a wait for a lock before Postgres looks
+/// for a deadlock, which might end the application's migration.
+const CONDUCT: [&str; 6] = [
+    "row_security = off",
+    "jit = off",
+    "max_parallel_workers_per_gather = 0",
+    "statement_timeout = 0",
+    "idle_in_transaction_session_timeout = 0",
+    "lock_timeout = '400ms'",
+];
+
+/// Only newer releases have this setting.
+const UNHURRIED: &str = "SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0'";
+
+/// A value of a statement.
+pub(super) type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
+
+pub(super) type Answer<T> = std::result::Result<T, tokio_postgres::Error>;
 
 /// A session.
 pub struct Postgres {
-    pub(super) client: Client,
-    task: tokio::task::AbortHandle,
+    pub(super) dialed: Dialed,
+    /// Whether all statements belong to one transaction.
+    has_snapshot: AtomicBool,
+}
+
+pub(super) fn text(value: &(impl ToSql + Sync)) -> Parameter<'_> {
+    (value, Type::TEXT)
+}
+
+pub(super) fn oid(value: &u32) -> Parameter<'_> {
+    (value, Type::OID)
 }
 
 impl Postgres {
@@ -32,27 +60,13 @@ impl Postgres {
     /// # Errors
     /// If the server cannot be reached, or refuses us.
     pub fn connect(address: &Address) -> Result<Arc<Self>> {
-        let (config, connector) = configure(address)?;
-        // The library's own limit covers only the socket.
-        let connecting = wait(async {
-            tokio::time::timeout(3 * CONNECT_TIMEOUT, config.connect(connector)).await
-        });
-        let connected =
-            connecting.map_err(|_| Error::passing(format!("{address} does not answer")))?;
-        let (client, connection) = connected.map_err(|error| {
-            let Error { message, is_passing } = error.into();
-            let advice = match &message {
-                told if told.contains("password") => {
-                    "; give it by --from-key-file, PGPASSWORD or ~/.pgpass"
-                }
-                told if told.contains("UnknownIssuer") => "; name its authority with --from-ca",
-                _ => "",
-            };
-            Error { message: format!("{address}: {message}{advice}"), is_passing }
-        })?;
-        let session = Self { client, task: RUNTIME.spawn(connection).abort_handle() };
-        session.run(SETTINGS)?;
-        Ok(Arc::new(session))
+        let dialed = wait(dialing::session(address))?;
+        Ok(Arc::new(Self { dialed, has_snapshot: AtomicBool::new(false) }))
+    }
+
+    /// The parts of the URL that were passed over.
+    pub fn notes(&self) -> &[String] {
+        &self.dialed.notes
     }
 
     /// Names the database and its cluster. A promoted standby has the same.
@@ -60,108 +74,99 @@ impl Postgres {
     /// # Errors
     /// Those of the connection.
     pub fn origin(&self) -> Result<String> {
-        let may_ask = self
-            .one("SELECT has_function_privilege('pg_control_system()', 'EXECUTE')", &[])?
-            .get(0);
+        let may_ask =
+            self.holds("SELECT has_function_privilege('pg_control_system()', 'EXECUTE')", &[])?;
         let system = if may_ask { "(pg_control_system()).system_identifier" } else { "NULL" };
         Ok(self
             .one(&format!("SELECT concat_ws(' of system ', current_database(), {system})"), &[])?
             .get(0))
     }
 
+    /// Whether a pooler stands in between. It announces a process id of its own making.
+    ///
+    /// # Errors
+    /// Those of the connection.
+    pub fn is_pooled(&self) -> Result<bool> {
+        Ok(self.dialed.announced_pid != Some(self.one("SELECT pg_backend_pid()", &[])?.get(0)))
+    }
+
+    /// The end of the log.
+    ///
+    /// # Errors
+    /// Those of the connection.
+    pub fn log_end(&self) -> Result<u64> {
+        let row = self.one("SELECT pg_current_wal_flush_lsn()", &[])?;
+        Ok(row.get::<_, tokio_postgres::types::PgLsn>(0).into())
+    }
+
+    pub(super) fn client(&self) -> &Client {
+        &self.dialed.client
+    }
+
+    /// Does some work in a transaction of its own, and again while somebody holds a lock.
+    pub(super) fn transaction<T>(&self, work: impl AsyncFn(&Client) -> Answer<T>) -> Answer<T> {
+        let client = self.client();
+        if self.has_snapshot.load(Ordering::Relaxed) {
+            return wait(work(client));
+        }
+        let begin = format!("BEGIN ISOLATION LEVEL READ COMMITTED; {} {UNHURRIED}", settings());
+        loop {
+            let outcome = wait(async {
+                // Requests leave in the order in which they are first polled.
+                let (begun, done) =
+                    futures_util::future::join(client.batch_execute(&begin), work(client)).await;
+                let ended = client.batch_execute("COMMIT").await;
+                begun.and(done).and_then(|value| ended.map(|()| value))
+            });
+            if !outcome
+                .as_ref()
+                .is_err_and(|error| error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE))
+            {
+                return outcome;
+            }
+        }
+    }
+
+    /// Begins a snapshot, which all statements see until its end. `lock` comes before it.
+    pub(super) fn begin_snapshot(&self, lock: &str) -> Result<()> {
+        self.has_snapshot.store(true, Ordering::Relaxed);
+        self.run(&format!(
+            "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; {} SET LOCAL lock_timeout = 0; {lock}; {UNHURRIED}",
+            settings()
+        ))
+    }
+
+    pub(super) fn end_snapshot(&self) -> Result<()> {
+        self.run("COMMIT")?;
+        self.has_snapshot.store(false, Ordering::Relaxed);
+        Ok(())
+    }
+
     pub(super) fn run(&self, statements: &str) -> Result<()> {
-        Ok(wait(self.client.batch_execute(statements))?)
+        Ok(self.transaction(async |client| client.batch_execute(statements).await)?)
     }
 
-    pub(super) fn all(&self, query: &str, values: &[&(dyn ToSql + Sync)]) -> Result<Vec<Row>> {
-        Ok(wait(self.client.query(query, values))?)
+    /// The types of the answer must be built into Postgres, or the library prepares a statement to look them up.
+    pub(super) fn all(&self, query: &str, values: &[Parameter<'_>]) -> Result<Vec<Row>> {
+        Ok(self.transaction(async |client| client.query_typed(query, values).await)?)
     }
 
-    pub(super) fn one(&self, query: &str, values: &[&(dyn ToSql + Sync)]) -> Result<Row> {
-        Ok(wait(self.client.query_one(query, values))?)
+    pub(super) fn one(&self, query: &str, values: &[Parameter<'_>]) -> Result<Row> {
+        self.all(query, values)?.pop().ok_or_else(|| Error::passing("the table has just changed"))
+    }
+
+    pub(super) fn holds(&self, query: &str, values: &[Parameter<'_>]) -> Result<bool> {
+        Ok(self.one(query, values)?.get(0))
     }
 }
 
 impl Drop for Postgres {
     /// Otherwise the rest of an answer that nobody reads would still be received.
     fn drop(&mut self) {
-        self.task.abort();
+        self.dialed.task.abort();
     }
 }
 
-fn configure(address: &Address) -> Result<(Config, tokio_postgres_rustls::MakeRustlsConnect)> {
-    let variable = |name: &str| std::env::var(format!("PG{}", name.to_uppercase())).ok();
-    let usual = [
-        ("application_name", "vicinal"),
-        ("connect_timeout", "10"),
-        ("keepalives_idle", "30"),
-        ("keepalives_interval", "10"),
-    ];
-    let mut all = BTreeMap::from(usual.map(|(key, value)| (key, value.to_owned())));
-    let mut keys = vec!["user", "sslmode", "sslrootcert", "sslcert", "sslkey"];
-    if address.hosts.is_empty() {
-        all.insert("host", "localhost".to_owned());
-        keys.extend(["host", "port"]);
-    }
-    all.extend(keys.into_iter().filter_map(|key| Some((key, variable(key)?))));
-    all.extend(Some(("user", address.user.clone())).filter(|of| !of.1.is_empty()));
-    let database = Some(address.path.join("/")).filter(|name| !name.is_empty());
-    all.extend(database.or_else(|| variable("database")).map(|name| ("dbname", name)));
-    all.extend(address.parameters.iter().map(|(key, value)| (&**key, value.clone())));
-
-    let Secrets { key, ca, identity } = address.secrets.clone();
-    let trusts_system = all.get("sslrootcert").is_some_and(|path| path == "system");
-    let mode = all.remove("sslmode").filter(|_| ca.is_none() && !trusts_system);
-    let mode = mode.unwrap_or_else(|| {
-        if ca.is_some() || trusts_system { "verify-full" } else { "prefer" }.to_owned()
-    });
-    let mut file = |key| {
-        let read = |path| {
-            std::fs::read_to_string(&path)
-                .map_err(|error| Error::new(format!("{key} {path}: {error}")))
-        };
-        all.remove(key).filter(|path| path != "system").map(read).transpose()
-    };
-    let identity =
-        identity.or(file("sslcert")?.zip(file("sslkey")?).map(|(own, key)| own + "\n" + &key));
-    let connector =
-        tls::connector(&mode, &Secrets { key: None, ca: ca.or(file("sslrootcert")?), identity })?;
-    let is_verified = ["verify-ca", "verify-full"].contains(&&*mode);
-    all.insert(
-        "sslmode",
-        if is_verified { "require".to_owned() } else { mode.replace("allow", "prefer") },
-    );
-
-    let pairs = all
-        .iter()
-        .map(|(key, value)| format!("{key}={}", utf8_percent_encode(value, NON_ALPHANUMERIC)));
-    let mut config: Config =
-        format!("postgres://{}?{}", address.hosts, Vec::from_iter(pairs).join("&")).parse()?;
-    if let Some(password) = key.or_else(|| variable("password")).or_else(|| saved_password(&config))
-    {
-        config.password(password);
-    }
-    // Keepalives notice a broken network only while nothing is being sent.
-    config.tcp_user_timeout(config.get_tcp_user_timeout().map_or(6 * CONNECT_TIMEOUT, |own| *own));
-    Ok((config, connector))
-}
-
-/// The password of the first line `host:port:database:user:password` that fits.
-fn saved_password(config: &Config) -> Option<String> {
-    let path = std::env::var_os("PGPASSFILE").map(Into::into);
-    let text =
-        std::fs::read_to_string(path.or_else(|| Some(std::env::home_dir()?.join(".pgpass")))?)
-            .ok()?;
-    let host =
-        if let Some(Host::Tcp(host)) = config.get_hosts().first() { host } else { "localhost" };
-    let user = config.get_user().map(str::to_owned).or_else(|| std::env::var("USER").ok())?;
-    let port = config.get_ports().first().unwrap_or(&5432).to_string();
-    let wanted = [host, &port, config.get_dbname().unwrap_or(&user), &user];
-    text.lines().find_map(|line| {
-        let password = wanted.iter().try_fold(line, |rest, field| {
-            let field = field.replace('\\', r"\\").replace(':', r"\:") + ":";
-            rest.strip_prefix("*:").or_else(|| rest.strip_prefix(&field))
-        })?;
-        Some(Vec::from_iter(password.split(r"\\").map(|part| part.replace('\\', ""))).join("\\"))
-    })
+fn settings() -> String {
+    SPELLING.iter().chain(&CONDUCT).map(|setting| format!("SET LOCAL {setting};")).collect()
 }

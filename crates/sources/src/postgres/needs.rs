@@ -1,6 +1,8 @@
 //! What a sync needs of Postgres, each with the statement that grants it.
 
-use super::relation::{Relation, TREE};
+use super::connection::oid;
+use super::relation::Relation;
+use super::shape::TREE;
 use crate::error::{Error, Result};
 
 /// A sentence or a null for each need. Once it is published, a table without a fitting replica
@@ -37,11 +39,11 @@ const MAY_PUBLISH: &str = "
 
 /// Fails with all that is lacking. `publishing` makes the publication, if there is none yet.
 pub(super) fn check(relation: &Relation, publishing: Option<&str>) -> Result<()> {
-    let Relation { session, oid, name, .. } = relation;
-    let rows = session.all(&format!("{TREE}{NEEDS}"), &[oid])?;
+    let Relation { session, name, .. } = relation;
+    let rows = session.all(&format!("{TREE}{NEEDS}"), &[oid(&relation.oid)])?;
     let mut lacking = Vec::from_iter(rows.iter().filter_map(|row| row.get::<_, Option<String>>(0)));
     if let Some(statements) = publishing
-        && !session.one(MAY_PUBLISH, &[oid])?.get::<_, bool>(0)
+        && !session.holds(MAY_PUBLISH, &[oid(&relation.oid)])?
     {
         lacking.push(format!("A publication: {statements}"));
     }

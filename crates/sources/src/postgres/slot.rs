@@ -1,28 +1,22 @@
 //! A replication slot, and the publication of the same name.
-//!
-//! The slot only says which keys have changed. It lacks large values that an update left alone, so
-//! values are always selected from the table.
 
-use super::columns::Column;
-use super::connection::Postgres;
+use super::changes::{Changes, Decoder};
+use super::connection::{Parameter, Postgres, oid, text};
+use super::keys::Keys;
 use super::needs;
-use super::relation::{Key, Relation};
+use super::relation::Relation;
+use super::stream::{Replication, Stream};
 use crate::error::{Error, Result};
 use crate::pages::wait;
 use futures_util::TryStreamExt as _;
-use pg_walstream::{LogicalReplicationMessage as Message, LogicalReplicationParser, TupleData};
-use postgres_protocol::escape::escape_identifier;
-use std::collections::{BTreeSet, HashMap};
+use postgres_protocol::escape::{escape_identifier, escape_literal};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio_postgres::types::{PgLsn, ToSql};
+use tokio_postgres::types::{PgLsn, Type};
 
-/// Postgres ends a batch with the transaction that reaches so many messages. It decodes the log from
+/// Postgres ends a peek with the transaction that reaches so many messages. It decodes the log from
 /// the slot's restart point for each batch, so small ones would cost more.
 const MESSAGES_MAX: i32 = 50_000;
-
-/// Beyond so many keys of a batch, which take 30 MB, all rows are compared instead.
-const KEYS_MAX: usize = 250_000;
 
 /// Names the publication if it has all changes of this table. Older releases lack the
 /// columns for lists and filters.
@@ -32,7 +26,7 @@ const PUBLISHED: &str = "
         AND coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NULL";
 
 const POSITION: &str = "
-    SELECT confirmed_flush_lsn, pg_current_wal_flush_lsn() FROM pg_replication_slots
+    SELECT confirmed_flush_lsn FROM pg_replication_slots
     WHERE slot_name = $1 AND database = current_database() AND wal_status <> 'lost' AND confirmed_flush_lsn IS NOT NULL";
 
 const PEEK: &str = "
@@ -46,23 +40,24 @@ const SHOWN: &str = "
 const DROP: &str = "
     SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()";
 
+const OURS: &str = "
+    SELECT slot_name::text FROM pg_replication_slots WHERE slot_name ~ '^vicinal_' AND database = current_database() ORDER BY 1";
+
 /// The slot of one table.
+#[derive(Clone)]
 pub struct Slot {
-    /// It differs once the publication was changed, and so may have missed rows.
-    pub publication: String,
-    name: String,
-    relation: Arc<Relation>,
+    /// Its name.
+    pub name: String,
+    /// Its connection.
+    pub session: Arc<Postgres>,
 }
 
-/// The next transactions of a slot. A query sees all of them.
-#[derive(Default)]
-pub struct Changes {
-    /// The rows that they wrote or deleted.
-    pub keys: BTreeSet<Key>,
-    /// Whether these are all that were in the log.
-    pub is_caught_up: bool,
-    transactions: Vec<i64>,
-    end: u64,
+/// Reads a slot.
+pub struct Feed {
+    slot: Slot,
+    keys: Keys,
+    /// Without one, it peeks by SQL.
+    stream: Option<Stream>,
 }
 
 /// Whether a test has planted this bug, to see that it is caught.
@@ -70,180 +65,166 @@ fn is_planted(bug: &str) -> bool {
     cfg!(debug_assertions) && std::env::var("VICINAL_PLANTED").is_ok_and(|planted| planted == bug)
 }
 
+/// All calls fail as Postgres does.
 impl Slot {
-    /// Checks what is needed, and publishes the table unless that is done.
-    ///
-    /// # Errors
-    /// All that Postgres lacks, with the statements that grant it.
-    pub fn open(relation: Arc<Relation>, name: &str) -> Result<Self> {
-        relation.key_columns()?;
-        let mut slot = Self { publication: String::new(), name: name.to_owned(), relation };
-        let (Relation { session, name: table, .. }, name) =
-            (&*slot.relation, escape_identifier(name));
-        // From 18 on, an identity with a generated column that is not published fails all updates.
-        let is_recent =
-            session.one("SELECT current_setting('server_version_num')::int >= 180000", &[])?.get(0);
-        let options = if is_recent { " WITH (publish_generated_columns = stored)" } else { "" };
-        let publishing = format!(
-            "DROP PUBLICATION IF EXISTS {name}; CREATE PUBLICATION {name} FOR TABLE {table}{options};"
-        );
-        let publishing = slot.published()?.is_none().then_some(&*publishing);
-        needs::check(&slot.relation, publishing)?;
-        publishing.map(|statements| session.run(statements)).transpose()?;
-        slot.publication = slot.published()?.unwrap_or_default();
-        Ok(slot)
+    /// The names of the database's slots that a sync has made.
+    pub fn names(session: &Postgres) -> Result<Vec<String>> {
+        Ok(session.all(OURS, &[])?.iter().map(|row| row.get(0)).collect())
     }
 
-    /// Drops a slot and its publication.
-    ///
-    /// # Errors
-    /// If the role may not, with the statement.
-    pub fn remove(session: &Postgres, name: &str) -> Result<()> {
-        session.all(DROP, &[&name])?;
-        let statement = format!("DROP PUBLICATION IF EXISTS {};", escape_identifier(name));
-        session.run(&statement).map_err(|error| {
+    /// Fails with all that Postgres lacks, and the statements that grant it. It changes nothing.
+    pub fn check_needs(&self, relation: &Relation) -> Result<()> {
+        needs::check(relation, self.publishing(relation)?.as_deref())
+    }
+
+    /// Publishes the table unless that is done, and returns its [`publication`](Self::publication).
+    pub fn publish(&self, relation: &Relation) -> Result<String> {
+        if let Some(statements) = self.publishing(relation)? {
+            // Only a wait of more than a second makes autovacuum give way. Reads and writes pass this lock.
+            self.session.run(&format!("SET LOCAL lock_timeout = '3s'; {statements}"))?;
+        }
+        Ok(self.publication(relation)?.unwrap_or_default())
+    }
+
+    /// It differs once the publication was changed, and so may have missed rows.
+    pub fn publication(&self, relation: &Relation) -> Result<Option<String>> {
+        let rows = self.session.all(PUBLISHED, &[text(&self.name), oid(&relation.oid)])?;
+        Ok(rows.first().map(|row| row.get(0)))
+    }
+
+    fn publishing(&self, relation: &Relation) -> Result<Option<String>> {
+        // From 18 on, an identity with a generated column that is not published fails all updates.
+        let is_recent = self
+            .session
+            .holds("SELECT current_setting('server_version_num')::int >= 180000", &[])?;
+        let options = if is_recent { " WITH (publish_generated_columns = stored)" } else { "" };
+        let name = escape_identifier(&self.name);
+        let table = &relation.name;
+        Ok(self.publication(relation)?.is_none().then(|| {
+            format!("DROP PUBLICATION IF EXISTS {name}; CREATE PUBLICATION {name} FOR TABLE {table}{options};")
+        }))
+    }
+
+    /// Drops it and its publication. Returns whether there was either.
+    pub fn remove(&self) -> Result<bool> {
+        let had_slot = !self.session.all(DROP, &[text(&self.name)])?.is_empty();
+        let published = "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)";
+        let had_publication = self.session.holds(published, &[text(&self.name)])?;
+        let statement = format!("DROP PUBLICATION IF EXISTS {};", escape_identifier(&self.name));
+        self.session.run(&statement).map_err(|error| {
             Error::new(format!("the slot is dropped, but {error}; have an admin run: {statement}"))
-        })
+        })?;
+        Ok(had_slot || had_publication)
     }
 
     /// Whether Postgres would fill its disk for a slot that nobody reads.
-    ///
-    /// # Errors
-    /// Those of the connection.
     pub fn is_unbounded(&self) -> Result<bool> {
-        Ok(self
-            .relation
-            .session
-            .one("SELECT current_setting('max_slot_wal_keep_size') = '-1'", &[])?
-            .get(0))
+        self.session.holds("SELECT current_setting('max_slot_wal_keep_size') = '-1'", &[])
     }
 
-    /// Makes the slot anew. Afterwards each change is in it, or shows in a query. It waits for the
-    /// transactions that are open.
-    ///
-    /// # Errors
-    /// Those of Postgres, such as too few slots.
-    pub fn renew(&self) -> Result<()> {
-        let session = &self.relation.session;
-        session.all(DROP, &[&self.name])?;
-        session
-            .all("SELECT FROM pg_create_logical_replication_slot($1, 'pgoutput')", &[&self.name])?;
+    /// The place in the log from which it has all changes. None if it is missing or lost.
+    pub fn position(&self) -> Result<Option<u64>> {
+        let rows = self.session.all(POSITION, &[text(&self.name)])?;
+        Ok(rows.first().map(|row| row.get::<_, PgLsn>(0).into()))
+    }
+
+    /// Makes it anew, and returns its position. Afterwards each change is in it, or shows in a query. It waits
+    /// for the transactions that are open.
+    pub fn renew(&self) -> Result<u64> {
+        self.session.all(DROP, &[text(&self.name)])?;
+        self.session.run(&format!(
+            "SET LOCAL lock_timeout = 0; SELECT FROM pg_create_logical_replication_slot({}, 'pgoutput')",
+            escape_literal(&self.name)
+        ))?;
         // A commit from before the slot may still wait for a synchronous standby.
-        let now: String = session.one("SELECT pg_current_xact_id()::text", &[])?.get(0);
-        self.wait_until("SELECT pg_snapshot_xmin(pg_current_snapshot()) > $1::text::xid8", &now)
+        let now: String = self.session.one("SELECT pg_current_xact_id()::text", &[])?.get(0);
+        self.wait_until("SELECT pg_snapshot_xmin(pg_current_snapshot()) > $1::xid8", text(&now))?;
+        self.position()?.ok_or_else(|| Error::passing("the new slot is gone"))
     }
 
-    /// The next changes, which stay in the slot. None if it cannot tell them, as when it is lost.
-    ///
-    /// # Errors
-    /// Those of Postgres.
-    pub fn peek(&self) -> Result<Option<Changes>> {
-        let Some(row) = self.relation.session.all(POSITION, &[&self.name])?.pop() else {
-            return Ok(None);
-        };
-        let (done, end): (PgLsn, PgLsn) = (row.get(0), row.get(1));
-        if self.published()?.as_ref() != Some(&self.publication) {
-            return Ok(None);
-        } else if done >= end {
-            return Ok(Some(Changes { is_caught_up: true, ..Changes::default() }));
-        }
-        let Some(changes) = wait(self.decode(end))? else { return Ok(None) };
-        if !is_planted("early-select") {
-            self.wait_until(SHOWN, &changes.transactions)?;
-        }
-        if is_planted("early-advance") {
-            self.advance(&changes)?;
-        }
-        Ok(Some(changes))
-    }
-
-    /// Lets Postgres forget these changes, and those of other tables among them.
-    ///
-    /// # Errors
-    /// Those of Postgres.
-    pub fn advance(&self, changes: &Changes) -> Result<()> {
-        if changes.end > 0 {
-            let end = PgLsn::from(changes.end);
-            self.relation
-                .session
-                .all("SELECT FROM pg_replication_slot_advance($1, $2)", &[&self.name, &end])?;
+    /// Lets Postgres forget the changes before a place.
+    pub fn advance(&self, position: u64) -> Result<()> {
+        if self.position()?.is_some_and(|own| own < position) {
+            let values = [text(&self.name), (&PgLsn::from(position), Type::PG_LSN)];
+            self.session.all("SELECT FROM pg_replication_slot_advance($1::name, $2)", &values)?;
         }
         Ok(())
     }
 
-    fn published(&self) -> Result<Option<String>> {
-        let Relation { session, oid, .. } = &*self.relation;
-        Ok(session.all(PUBLISHED, &[&self.name, oid])?.first().map(|row| row.get(0)))
+    /// Begins to read it.
+    pub fn feed(&self, keys: &Keys, replication: Option<Replication>) -> Result<Feed> {
+        let start =
+            |replication: Replication| replication.start(&self.name, Decoder::new(keys.clone()));
+        Ok(Feed {
+            slot: self.clone(),
+            keys: keys.clone(),
+            stream: replication.map(start).transpose()?,
+        })
     }
 
-    fn wait_until(&self, query: &str, value: &(dyn ToSql + Sync)) -> Result<()> {
-        while !self.relation.session.one(query, &[value])?.get::<_, bool>(0) {
+    fn wait_until(&self, query: &str, value: Parameter<'_>) -> Result<()> {
+        let values = [value];
+        while !self.session.holds(query, &values)? {
             wait(async { tokio::time::sleep(Duration::from_millis(20)).await });
         }
         Ok(())
     }
-
-    async fn decode(&self, end: PgLsn) -> Result<Option<Changes>> {
-        let values: [&(dyn ToSql + Sync); 3] = [&self.name, &end, &MESSAGES_MAX];
-        let mut rows = std::pin::pin!(self.relation.session.client.query_raw(PEEK, values).await?);
-        let (mut parser, key) =
-            (LogicalReplicationParser::with_protocol_version(1), self.relation.key_columns()?);
-        // Each partition has its own order of columns.
-        let (mut changes, mut places, mut left) =
-            (Changes::default(), HashMap::new(), MESSAGES_MAX);
-        while let Some(row) = rows.try_next().await? {
-            left = left.saturating_sub(1);
-            #[expect(
-                clippy::wildcard_enum_match_arm,
-                reason = "a TRUNCATE changes the shape, and the others no row"
-            )]
-            let (table, tuples) =
-                match parser.parse_wal_message(row.get(0)).map_err(Error::new)?.message {
-                    Message::Insert { relation_id, tuple }
-                    | Message::Delete { relation_id, old_tuple: tuple, .. } => {
-                        (relation_id, [Some(tuple), None])
-                    }
-                    Message::Update { relation_id, old_tuple, new_tuple, .. } => {
-                        (relation_id, [old_tuple, Some(new_tuple)])
-                    }
-                    Message::Relation { relation_id, columns, .. } => {
-                        let place = |name: &str| {
-                            columns.iter().position(|of| of.is_key() && *of.name == *name)
-                        };
-                        places.insert(
-                            relation_id,
-                            key.iter().map(|of| place(&of.field.name)).collect::<Option<Vec<_>>>(),
-                        );
-                        continue;
-                    }
-                    Message::Begin { xid, .. } => {
-                        changes.transactions.push(xid.into());
-                        continue;
-                    }
-                    Message::Commit { end_lsn, .. } => {
-                        changes.end = end_lsn;
-                        continue;
-                    }
-                    _ => continue,
-                };
-            let Some(Some(places)) = places.get(&table).filter(|_| changes.keys.len() < KEYS_MAX)
-            else {
-                return Ok(None);
-            };
-            changes.keys.extend(tuples.iter().flatten().filter_map(|of| key_of(of, places, &key)));
-        }
-        if left > 0 {
-            (changes.is_caught_up, changes.end) = (true, changes.end.max(end.into()));
-        }
-        Ok(Some(changes))
-    }
 }
 
-/// A key that is stored out of line and unchanged stands only in the old tuple.
-fn key_of(tuple: &TupleData, places: &[usize], key: &[&Column]) -> Option<Key> {
-    let parts = places.iter().zip(key).map(|(at, of)| {
-        let text = tuple.get_column(*at).filter(|of| of.is_text())?.as_str()?;
-        Some(if of.base == "bpchar" { text.trim_end_matches(' ') } else { &text }.to_owned())
-    });
-    parts.collect()
+/// All calls fail as Postgres does. The feed is then of no more use.
+impl Feed {
+    /// Whether it gives each change only once. Otherwise it repeats them until they are confirmed.
+    pub fn is_streamed(&self) -> bool {
+        self.stream.is_some()
+    }
+
+    /// The next changes, which a query sees.
+    pub fn take(&mut self) -> Result<Changes> {
+        let mut changes = match &mut self.stream {
+            Some(stream) => stream.take()?,
+            None => self.peek()?,
+        };
+        let transactions = Vec::from(std::mem::take(&mut changes.transactions));
+        if !transactions.is_empty() && !is_planted("early-select") {
+            self.slot.wait_until(SHOWN, (&transactions, Type::INT8_ARRAY))?;
+        }
+        Ok(changes)
+    }
+
+    /// Lets Postgres forget the changes before a place.
+    pub fn confirm(&self, position: u64) -> Result<()> {
+        let Some(stream) = &self.stream else { return self.slot.advance(position) };
+        stream.confirm(position);
+        Ok(())
+    }
+
+    /// Ends it once Postgres has taken the last confirmation.
+    pub fn close(self) -> Result<()> {
+        self.stream.map_or(Ok(()), Stream::close)
+    }
+
+    fn peek(&self) -> Result<Changes> {
+        let session = &self.slot.session;
+        let end = session.log_end()?;
+        let position = self.slot.position()?.ok_or_else(|| Error::passing("the slot is lost"))?;
+        let last = PgLsn::from(end);
+        session.transaction(async |client| {
+            let mut changes = Changes::default();
+            let mut left = MESSAGES_MAX;
+            if position < end {
+                let values =
+                    [text(&self.slot.name), (&last, Type::PG_LSN), (&MESSAGES_MAX, Type::INT4)];
+                let mut rows = std::pin::pin!(client.query_typed_raw(PEEK, values).await?);
+                let mut decoder = Decoder::new(self.keys.clone());
+                while let Some(row) = rows.try_next().await? {
+                    left = left.saturating_sub(1);
+                    if let Err(error) = decoder.decode(row.get(0), &mut changes) {
+                        return Ok(Err(error));
+                    }
+                }
+            }
+            changes.end = changes.end.max(if left > 0 { end } else { 0 });
+            Ok(Ok(changes))
+        })?
+    }
 }

@@ -48,6 +48,8 @@ async fn generate(golden: &Path) {
     let progress = json!({ "copies": [copied], "listedUs": 8 });
     let role =
         json!({ "token": 9, "sourceId": "ab", "source": "primary:7878", "progress": progress });
+    let report = json!({ "collection": "docs", "token": 6, "state": "of a table" });
+    call(&server, "Standby/ReportTableSync", report).await;
     call(&server, "Standby/Follow", role).await;
     server.running.shutdown().await;
     copy(&server.directory.path().join("data"), &golden.join("data"));
@@ -74,6 +76,8 @@ async fn what_level_18_stores_opens_whole() {
         json!(["primary:7878", true, "7"])
     );
     assert_eq!(described["erasedCollections"][0]["collectionId"], 2);
+    let table = call(&server, "Standby/DescribeTableSync", json!({ "collection": "docs" })).await;
+    assert_eq!(json!([table["state"], table["reports"]]), json!(["of a table", "1"]));
 
     let page = web.ok("docs/changes", json!({ "ago_ms": 3_600_000 })).await;
     assert!(!page.to_string().contains("word 2") && page.to_string().contains("word 4"), "{page}");

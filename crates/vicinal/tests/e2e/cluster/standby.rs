@@ -92,3 +92,31 @@ fn a_promotion_names_an_erasure_that_a_node_has_missed() {
     });
     tells(standby.server(0), "standby promote", &["the primary has erased: default/"]);
 }
+
+#[test]
+fn every_node_refuses_the_former_sync_of_a_table() {
+    use vicinal_client::{Client, Code, proto};
+    let rig = Rig::start(3, 2, &[]);
+    let addresses = [0, 1, 2].map(|node| rig.server(node).address());
+    tokio::runtime::Runtime::new().expect("threads").block_on(async {
+        let mut clients = Vec::new();
+        for address in &addresses {
+            clients.push(Client::connect(address).await.expect("a node"));
+        }
+        for (owner, token) in clients.iter().zip(1..) {
+            let mut report = proto::ReportTableSyncRequest::default();
+            report.collection = COLLECTION.to_owned();
+            report.reports = owner.table_sync(COLLECTION).await.expect("a state").reports;
+            report.token = token;
+            report.settles = true;
+            assert_eq!(owner.report_table_sync(report).await.expect("its turn"), token);
+            for client in &clients {
+                let with = |token| client.clone().with_table_token(token).collection(COLLECTION);
+                with(token).delete_where("true").await.expect("the owner writes");
+                let refusal =
+                    with(token - 1).delete_where("true").await.expect_err("no other does");
+                assert_eq!(refusal.code(), Code::Aborted);
+            }
+        }
+    });
+}

@@ -1,15 +1,15 @@
-//! Writes rows to a copy exactly as they are, in few calls.
+//! Writes rows to a copy in few calls. The syncs of a standby and of a table share it.
 
-use super::site::{Place, Site};
 use std::collections::{BTreeMap, HashSet};
 use tokio::task::JoinSet;
-use vicinal_client::{Collection, Result, RowChange, RowId, Rows, TenantKey, Vectors};
+use vicinal_client::{Code, Collection, Error, Result, RowChange, RowId, Rows, TenantKey, Vectors};
 use vicinal_types::limits::WRITE_ROWS_MAX;
 
 /// A delete names one tenant. So many are sent at once, and share a sync of the log.
 const CALLS_MAX: usize = 32;
 
-pub(super) struct Writer {
+/// Writes one collection.
+pub struct Writer {
     collection: Collection,
     /// Empty if there is none.
     shard_key: String,
@@ -18,11 +18,23 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub(super) async fn new(standby: &Site, place: &Place) -> Result<Self> {
-        let collection = standby.collection(place);
+    /// The server treats rows without a vector as the handle asks.
+    pub fn new(collection: Collection, shard_key: Option<&str>) -> Self {
+        Self {
+            collection,
+            shard_key: shard_key.unwrap_or_default().to_owned(),
+            embedded: Vec::new(),
+        }
+    }
+
+    /// Rows without a vector stay so. `client` is that of a standby's sync.
+    pub async fn of_standby(
+        client: &vicinal_client::Client,
+        collection: Collection,
+    ) -> Result<Self> {
         let described = collection.describe().await?;
         let mut embedded = Vec::from_iter(described.embeddings.into_iter().map(|of| of.column));
-        if !embedded.is_empty() && standby.client.standby().await?.is_supported {
+        if !embedded.is_empty() && client.standby().await?.is_supported {
             embedded.clear();
         }
         Ok(Self {
@@ -33,12 +45,12 @@ impl Writer {
     }
 
     /// What tells a row from all others.
-    pub(super) fn name(&self, rows: &Rows, row: usize) -> (Option<TenantKey>, RowId) {
+    pub fn name(&self, rows: &Rows, row: usize) -> (Option<TenantKey>, RowId) {
         (rows.key_in(&self.shard_key, row), rows.ids().get(row))
     }
 
     /// Writes only the last change of each row, so the order of the calls does not matter.
-    pub(super) async fn apply(&self, changes: Vec<RowChange>) -> Result<()> {
+    pub async fn apply(&self, changes: Vec<RowChange>) -> Result<()> {
         let (mut seen, mut written, mut deleted) = (HashSet::new(), None::<Rows>, None);
         for RowChange { is_deleted, rows, .. } in changes.into_iter().rev() {
             let last = rows.take(&places(&rows, |row| seen.insert(self.name(&rows, row))));
@@ -56,7 +68,7 @@ impl Writer {
 
     /// A server below feature level 18 may embed a row without a vector. So there it gets one, which an
     /// update then takes away.
-    pub(super) async fn upsert(&self, all: &Rows, chosen: &[u32]) -> Result<()> {
+    pub async fn upsert(&self, all: &Rows, chosen: &[u32]) -> Result<()> {
         for chosen in chosen.chunks(WRITE_ROWS_MAX) {
             let (ids, vectors, scalars) = all.take(chosen).into_parts();
             let add = |rows: Rows, (name, values)| rows.column(name, values);
@@ -75,13 +87,18 @@ impl Writer {
                 }
                 rows = rows.vectors(name, vectors);
             }
-            self.collection.upsert(rows).await?;
+            if !self.collection.upsert(rows).await?.left_out.is_empty() {
+                return Err(Error::Invalid(
+                    "an id belongs to a row that your row rule hides".to_owned(),
+                ));
+            }
             self.send(gaps).await?;
         }
         Ok(())
     }
 
-    pub(super) async fn delete(&self, all: &Rows, chosen: &[u32]) -> Result<()> {
+    /// Deletes the rows at some places, by their ids and tenants.
+    pub async fn delete(&self, all: &Rows, chosen: &[u32]) -> Result<()> {
         let tenants = chosen.chunks(WRITE_ROWS_MAX).flat_map(|chosen| self.by_tenant(all, chosen));
         let parts =
             Vec::from_iter(tenants.map(|(key, own)| (key, Rows::new(all.ids().take(&own)))));
@@ -122,6 +139,12 @@ impl Writer {
 }
 
 /// The places of the rows that pass.
-pub(super) fn places(rows: &Rows, mut passes: impl FnMut(usize) -> bool) -> Vec<u32> {
+pub fn places(rows: &Rows, mut passes: impl FnMut(usize) -> bool) -> Vec<u32> {
     (0..).take(rows.len()).filter(|row| passes(*row as usize)).collect()
+}
+
+/// Whether a sync that goes on waits, and tries again.
+pub fn is_passing(error: &Error) -> bool {
+    [Code::Aborted, Code::Unavailable, Code::DeadlineExceeded, Code::ResourceExhausted]
+        .contains(&error.code())
 }

@@ -1,0 +1,250 @@
+//! The statements by which a sync reads rows. Each is short, and has ended before its rows are used.
+//! So a slow copy holds up neither vacuum nor migrations.
+
+use super::connection::Answer;
+use super::keys::{Key, Keys};
+use super::relation::Relation;
+use super::rows::{Record, opener, raw};
+use super::shape::shape;
+use crate::error::{Error, Result};
+use crate::pages::{FIRST_ROWS, next_rows};
+use futures_util::TryStreamExt as _;
+use std::collections::HashSet;
+use std::sync::Arc;
+use tokio_postgres::types::Type;
+use tokio_postgres::{Client, Row};
+use vicinal_files::Opener;
+
+/// Pages aim at half of this. A larger one is read again in parts, unless it is one row.
+const PAGE_BYTES_MAX: usize = 8 << 20;
+
+/// The rows from which the types of a new collection are taken, unless they fill a page.
+const SAMPLE_ROWS: usize = 1_000;
+
+/// Reads one table.
+pub struct Reads {
+    /// The table.
+    pub relation: Arc<Relation>,
+    /// Its primary key.
+    pub keys: Keys,
+    /// The rows of the next statement.
+    page_rows: usize,
+}
+
+/// A place in the order of the primary key. The default is in front of all rows.
+#[derive(Clone, Default)]
+pub struct Cursor(Vec<String>);
+
+/// Some rows as they are now.
+pub struct Page {
+    /// The key of each.
+    pub keys: Vec<Key>,
+    /// The keys that were asked for, and have none.
+    pub absent: Vec<Key>,
+    relation: Arc<Relation>,
+    rows: Arc<[Row]>,
+}
+
+#[derive(Default)]
+struct Fetched {
+    /// Only the first, if they have too many bytes.
+    rows: Vec<Row>,
+    count: usize,
+    bytes: usize,
+    shape: String,
+}
+
+impl Page {
+    /// Its rows as a table.
+    pub fn open(&self) -> Opener {
+        let rows = Arc::clone(&self.rows);
+        opener(Arc::clone(&self.relation), None, move |_| {
+            let rows = Arc::clone(&rows);
+            let mut places = 0..rows.len();
+            Box::new(move || Ok(places.next().map(|at| Record::Sent(rows[at].clone()))))
+        })
+    }
+
+    /// The first column without a dimension in which a row has a vector.
+    pub fn first_vector(&self) -> Option<&str> {
+        let columns = self.relation.columns.iter().enumerate();
+        let mut lacking = columns.filter(|(_, column)| column.lacks_dimension());
+        let has_vector = |row, at| raw(row, at).is_some_and(|bytes| bytes != b"{}");
+        let found = lacking.find(|(at, _)| self.rows.iter().any(|row| has_vector(row, *at)));
+        found.map(|(_, column)| &*column.name)
+    }
+}
+
+impl Reads {
+    /// The relation must be prepared.
+    pub fn new(relation: Relation, keys: Keys) -> Self {
+        Self { relation: Arc::new(relation), keys, page_rows: FIRST_ROWS }
+    }
+
+    /// The first rows.
+    ///
+    /// # Errors
+    /// As for [`after`](Self::after).
+    pub fn sample(&mut self) -> Result<Page> {
+        let mut cursor = Cursor::default();
+        let mut rows = Vec::new();
+        for _ in 0..3 {
+            let bytes: usize = rows.iter().map(Row::raw_size_bytes).sum();
+            if rows.len() < SAMPLE_ROWS && bytes < PAGE_BYTES_MAX {
+                rows.extend(
+                    self.after(&mut cursor)?.iter().flat_map(|page| page.rows.iter().cloned()),
+                );
+            }
+        }
+        Ok(self.page(rows, &[]))
+    }
+
+    /// The next rows in the order of the key. None at the end.
+    ///
+    /// # Errors
+    /// Those of Postgres, and a passing one if the table has another shape by now.
+    pub fn after(&mut self, cursor: &mut Cursor) -> Result<Option<Page>> {
+        let Relation { name, columns, condition, .. } = &*self.relation;
+        let order = self.keys.list(|part, _| part.quoted.clone());
+        let bounds = self.keys.list(|part, number| format!("(${number})[1]::{}", part.cast));
+        let behind = if cursor.0.is_empty() {
+            String::new()
+        } else {
+            format!("WHERE ({order}) > ({bounds})")
+        };
+        // Rows that fail the condition count too, so that no statement searches for long.
+        let passes = condition.as_deref().unwrap_or("true");
+        let values =
+            columns.iter().map(|column| format!("CASE WHEN {passes} THEN {} END", column.selected));
+        let query = format!(
+            "SELECT {}, {passes} IS TRUE, {} FROM {name} t {behind} ORDER BY {order} LIMIT {}",
+            Vec::from_iter(values).join(", "),
+            self.keys.list(|part, _| part.printed()),
+            self.page_rows
+        );
+        let flag = columns.len();
+        let lists = Vec::from_iter(cursor.0.iter().map(|value| vec![value.clone()]));
+        let mut rows = self.checked(self.fetch(&query, &lists)?)?.rows;
+        let Some(last) = rows.last() else { return Ok(None) };
+        cursor.0 = self.parts(last).map(str::to_owned).collect();
+        rows.retain(|row| row.get(flag));
+        Ok(Some(self.page(rows, &[])))
+    }
+
+    /// The rows of the first keys, which are taken out of the list.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn of_keys(&mut self, keys: &mut &[Key]) -> Result<Page> {
+        let values = self.relation.list(&vec![true; self.relation.columns.len()]);
+        loop {
+            let (asked, rest) = keys.split_at(self.page_rows.min(keys.len()));
+            let fetched = self.checked(self.fetch_keys(&values, asked)?)?;
+            if fetched.rows.len() == fetched.count {
+                *keys = rest;
+                return Ok(self.page(fetched.rows, asked));
+            }
+        }
+    }
+
+    /// A page with those of a collection's keys that have no row.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn lacking(&self, keys: &[Key]) -> Result<Page> {
+        let absent = match self.fetch_keys("true", keys) {
+            Ok(fetched) => {
+                self.check_shape(&fetched)?;
+                assert_eq!(fetched.rows.len(), fetched.count, "ids are short");
+                self.page(fetched.rows, keys).absent
+            }
+            Err(error) if !self.has_foreign_key(keys) => return Err(error.into()),
+            Err(_) if keys.len() == 1 => keys.to_vec(),
+            Err(_) => {
+                let (first, second) = keys.split_at(keys.len() / 2);
+                [self.lacking(first)?.absent, self.lacking(second)?.absent].concat()
+            }
+        };
+        Ok(self.page(Vec::new(), &absent))
+    }
+
+    /// Whether a part of some key is no value of its type.
+    fn has_foreign_key(&self, keys: &[Key]) -> bool {
+        /// The class of errors about values.
+        const DATA: &str = "22";
+        let tried = self.fetch(&self.asked(), &self.lists(keys));
+        tried.is_err_and(|error| error.code().is_some_and(|state| state.code().starts_with(DATA)))
+    }
+
+    fn fetch_keys(&self, values: &str, keys: &[Key]) -> Answer<Fetched> {
+        let query = format!(
+            "SELECT {values}, {} {} AND ({}) IN ({})",
+            self.keys.list(|part, _| part.printed()),
+            self.relation.rows_clause(),
+            self.keys.list(|part, _| part.quoted.clone()),
+            self.asked()
+        );
+        self.fetch(&query, &self.lists(keys))
+    }
+
+    /// The query for the keys in [`lists`](Self::lists).
+    fn asked(&self) -> String {
+        format!(
+            "SELECT {} FROM unnest({}) AS asked ({})",
+            self.keys.list(|part, number| format!("p{number}::{}", part.cast)),
+            self.keys.list(|_, number| format!("${number}")),
+            self.keys.list(|_, number| format!("p{number}"))
+        )
+    }
+
+    /// One list of values for each part.
+    fn lists(&self, keys: &[Key]) -> Vec<Vec<String>> {
+        let mut lists = vec![Vec::new(); self.keys.parts.len()];
+        for values in keys.iter().filter_map(|key| self.keys.values(key)) {
+            lists.iter_mut().zip(values).for_each(|(list, value)| list.push(value));
+        }
+        lists
+    }
+
+    fn fetch(&self, query: &str, lists: &[Vec<String>]) -> Answer<Fetched> {
+        self.relation.session.transaction(async |client: &Client| {
+            let values = lists.iter().map(|list| (list, Type::TEXT_ARRAY));
+            let mut rows = std::pin::pin!(client.query_typed_raw(query, values).await?);
+            let mut fetched = Fetched::default();
+            while let Some(row) = rows.try_next().await? {
+                fetched.count += 1;
+                fetched.bytes += row.raw_size_bytes() + size_of::<Row>() + 24 * row.len();
+                fetched
+                    .rows
+                    .extend((fetched.count == 1 || fetched.bytes <= PAGE_BYTES_MAX).then_some(row));
+            }
+            // The statement's lock still keeps migrations away, so this is the shape that it has seen.
+            fetched.shape = shape(client, self.relation.oid).await?;
+            Ok(fetched)
+        })
+    }
+
+    /// Also sizes the next statement. It grows slowly, since later rows may be larger.
+    fn checked(&mut self, fetched: Fetched) -> Result<Fetched> {
+        let fitting = next_rows(fetched.count.max(1), fetched.bytes);
+        self.page_rows = fitting.min(4 * self.page_rows);
+        self.check_shape(&fetched).map(|()| fetched)
+    }
+
+    fn check_shape(&self, fetched: &Fetched) -> Result<()> {
+        let changed = || Error::passing(format!("{} has just been altered", self.relation.name));
+        (fetched.shape == self.relation.shape).then_some(()).ok_or_else(changed)
+    }
+
+    /// The parts of the key end each row.
+    fn parts<'a>(&self, row: &'a Row) -> impl Iterator<Item = &'a str> + use<'a> {
+        (row.len() - self.keys.parts.len()..row.len()).map(|at| row.get(at))
+    }
+
+    fn page(&self, rows: Vec<Row>, asked: &[Key]) -> Page {
+        let keys = Vec::from_iter(rows.iter().map(|row| self.keys.key(self.parts(row))));
+        let found: HashSet<_> = keys.iter().take(asked.len()).collect();
+        let absent = asked.iter().filter(|key| !found.contains(key)).cloned().collect();
+        Page { keys, absent, relation: Arc::clone(&self.relation), rows: rows.into() }
+    }
+}

@@ -1,0 +1,53 @@
+"""Neither one value nor the model stops the other changes."""
+
+from urllib.request import urlopen
+
+from systems import exported, free_port, is_equal, started, vicinal
+
+
+def test_a_row_stays_without_its_bad_value_and_is_counted(sql):
+    sql("CREATE TABLE docs (id int PRIMARY KEY, body text, at timestamp, tags text[], blob bytea, v vector(1))")
+    line = f"sync --from {sql.url} --table docs -c docs --text body --embed mini --metric cosine"
+    port = free_port()
+    with started(f"{line} --http 127.0.0.1:{port}") as sync:
+        sync.says("following")
+        sql("""INSERT INTO docs VALUES (1, 'poison', NULL, NULL, NULL, '[1]'), (2, 'a', 'infinity', '{a}', NULL, NULL),
+            (3, 'a', NULL, '{a,NULL}', NULL, NULL), (4, 'a', NULL, NULL, repeat('x', 2200000)::bytea, NULL),
+            (5, 'a', NULL, NULL, NULL, '[0]')""")
+        sync.says("cut_bytes")
+        sync.until(lambda: b'lacks="value"} 4' in urlopen(f"http://127.0.0.1:{port}/metrics").read())
+        said = vicinal(f"{line} --check", 1)
+        sync.says("0 failures, 4 rows without a value, 1 row without an embedding")
+    assert all(f"id {n}: " in said for n in range(1, 6)) and "are equal" not in said
+    assert len(exported("docs")) == 5 and exported("docs")[2]["tags"] == ["a"]
+    sql("UPDATE docs SET at = NULL WHERE id = 2; DELETE FROM docs WHERE id = 3")
+    assert "2 rows without a value, 1 row without an embedding" in vicinal(f"{line} --once")
+    assert "3 rows left out" in vicinal(f"{line} --once --skip-bad") and list(exported("docs")) == [2]
+
+
+def test_a_row_is_left_out_if_a_rule_reads_its_bad_value(sql):
+    sql("""CREATE TABLE docs (id int PRIMARY KEY, body text, hidden_until date);
+        INSERT INTO docs VALUES (1, 'a', 'infinity'), (2, 'a', NULL)""")
+    line = f"sync --from {sql.url} --table docs -c ruled --text body"
+    with started(line) as sync:
+        sync.says("following")
+        assert len(exported("ruled")) == 2
+        vicinal("roles grant guest read --on ruled --rows 'hidden_until is null'")
+        sync.until(lambda: list(exported("ruled")) == [2])
+    for change in ("ALTER hidden_until TYPE text", "DROP hidden_until"):
+        sql(f"ALTER TABLE docs {change}")
+        assert "hidden_until" in vicinal(f"{line} --once", 1) and list(exported("ruled")) == [2]
+
+
+def test_changes_go_on_while_the_model_is_down(sql, line, model):
+    with started(line) as sync:
+        model.is_down = True
+        sql("UPDATE docs SET body = 'text anew', n = 0 WHERE id = 1")
+        sync.says("waiting")
+        sql("DELETE FROM docs WHERE id > 2; UPDATE docs SET n = 0")
+        sync.until(lambda: [row["n"] for row in exported("docs").values()] == [0, 0])
+        assert exported("docs")[2]["vector"] and not exported("docs")[1]["vector"]
+        sync.says("1 failure (model mini)")
+        model.is_down = False
+        sync.until(lambda: is_equal(sql))
+    assert model.texts[50:] == ["text anew"]
