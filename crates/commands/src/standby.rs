@@ -182,9 +182,12 @@ async fn demote(flags: &Flags, asks: bool) -> Result<(), Failure> {
     }
     if role.source_id.is_empty() {
         output::line("demoted: this server refuses writes")?;
-        output::note(
-            "start `vicinal sync --standby` towards it; until then, a promotion takes this back",
-        );
+        let back = if role.successor_id.is_empty() {
+            "; until then, a promotion takes this back"
+        } else {
+            ""
+        };
+        output::note(format_args!("start `vicinal sync --standby` towards it{back}"));
     } else {
         output::line(format_args!("it already is a standby of {}", role.source))?;
     }

@@ -12,7 +12,9 @@ pub(super) fn time(micros: i64) -> String {
 
 /// One sentence about a server that is a standby.
 pub(crate) fn summary(role: &StandbyRole) -> String {
-    if role.source_id.is_empty() {
+    if role.source_id.is_empty() && !role.successor_id.is_empty() {
+        return "This server is demoted by a switch-over: it refuses writes, which its standby may take now.".to_owned();
+    } else if role.source_id.is_empty() {
         return "This server is demoted: it refuses writes, and follows no primary yet.".to_owned();
     }
     let source = if role.source.is_empty() { "another" } else { &role.source };
@@ -63,10 +65,13 @@ pub(super) fn print(role: &StandbyRole) -> Result<(), Failure> {
 /// What a promotion may lose, or has.
 pub(super) fn losses(role: &StandbyRole) -> Vec<String> {
     if role.source_id.is_empty() {
-        return vec![
+        let mut all = vec![
             "it has followed no primary since its demotion, and has the rows of that time"
                 .to_owned(),
         ];
+        let rival = "a switch-over had demoted it: if `vicinal standby status` shows its standby as promoted, both take writes";
+        all.extend((!role.successor_id.is_empty()).then(|| rival.to_owned()));
+        return all;
     }
     let mut all = Vec::from_iter((role.in_step_us > 0).then(|| {
         format!(

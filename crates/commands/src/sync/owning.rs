@@ -99,6 +99,8 @@ pub(super) async fn follow(
             Ok(role) => {
                 was_owner = true;
                 options.overwrites |= role.was_demoted;
+                // It has taken writes since any restore, so all its rows must be compared.
+                options.snapshot.take_if(|_| role.was_demoted);
                 tokio::select! {
                     outcome = survey::run(&options, sites, state) => return outcome,
                     error = role::keep(sites, state) => error,

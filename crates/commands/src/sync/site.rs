@@ -156,6 +156,21 @@ impl Sites {
         Ok([primary, self.standby.catalogue(only).await?])
     }
 
+    /// A primary that has handed over to a third site gets no more writes, so its copies would only look current.
+    pub(super) async fn check_successor(&self) -> Result<()> {
+        let has_left = |role: &StandbyRole| {
+            role.is_handed_over
+                && role.promoted_us == 0
+                && role.source_id.is_empty()
+                && role.successor_id != self.standby.id
+        };
+        if !self.roles_of(&self.primary).await?.iter().any(has_left) {
+            return Ok(());
+        }
+        let reason = "a switch-over has moved the primary's work to a third site; let the old primary follow that, or promote and demote this standby, and name the new primary in --from";
+        Err(Error::Invalid(reason.to_owned()))
+    }
+
     /// A role says whether the copy is whole, which only a key that sees every collection can know.
     pub(super) fn check_sight(&self, sight: &Sight) -> Result<()> {
         if sight.has_all(self.database.as_deref().unwrap_or("*"), "*") {

@@ -75,7 +75,7 @@ pub(super) async fn run(
     let mut beside = Beside::new(options.has_access);
     loop {
         let listed_us = SystemClock.unix_micros();
-        match sites.catalogues().await {
+        match sites.check_successor().await.and(sites.catalogues().await) {
             Ok([primary, standby]) => {
                 // A demoted primary may have what was dropped or erased while it was away.
                 if options.overwrites && state.known().listed_us == 0 {
@@ -171,6 +171,10 @@ impl Survey<'_> {
                     continue;
                 }
                 erasing::erase_whole(&self.sites.standby, &place).await?;
+            } else {
+                output::note(
+                    "a kept copy was dropped on the standby, so no erasure of the primary reaches it; unless it was dropped with --erase, `vicinal history` lists it there, and `vicinal erase` removes it",
+                );
             }
             self.state.known().copies.remove(&id);
         }

@@ -19,7 +19,7 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::{flags, output};
 use vicinal_types::{Clock as _, SystemClock};
 
-const UNDECIDED: &str = "both sites may refuse writes now; run this command again, or see `vicinal standby status` on each and promote one";
+const UNDECIDED: &str = "both sites may refuse writes now; run this command again, or see `vicinal standby status` on every site, and promote one only if none takes writes";
 
 /// The arguments of a switch-over, beside those of the standby.
 #[derive(Debug, clap::Args)]

@@ -123,7 +123,10 @@ impl Service {
             ..
         } = request;
         call.require(covered(&database))?;
-        if has_access {
+        // Whoever could turn it off would outlast the drop of their own key.
+        self.catch_up(call, None).await?;
+        let before = self.local.engine.roles().remove(&database).and_then(|role| role.following);
+        if has_access || before.is_some_and(|following| following.has_access) {
             call.require_right(Right::Admin, Object::Everything)?;
         }
         if token == 0 || source_id.is_empty() || source_id.len() + source.len() > SOURCE_BYTES_MAX {

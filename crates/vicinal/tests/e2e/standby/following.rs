@@ -63,6 +63,9 @@ fn keys_come_and_go_with_those_of_the_primary() {
     assert!(!shown.contains(&pair.primary.address()), "{shown}");
     tells(&pair.standby, &format!("keys drop old --key-file {root}"), &["error", "is a standby"]);
     admin("keys drop old");
+    let lesser = pair.path("lesser");
+    admin("roles grant boss manage --on *");
+    admin(&format!("keys create lesser --role boss --out {lesser}"));
     // The standby remembers it.
     let both = both.replace("--access ", "");
     admin(&format!("keys create new --role some --out {new}"));
@@ -70,6 +73,10 @@ fn keys_come_and_go_with_those_of_the_primary() {
     pair.follow(&format!("--once {both}"), &["key/old: removed"]);
     count(&old, &["error"]);
     count(&new, &["1000"]);
+    pair.follow(
+        &format!("--once --access=false --from-key-file {root} --key-file {lesser}"),
+        &["error", "admin"],
+    );
     assert!(!pair.follow(&format!("--check {both}"), &[]).contains("not compared"));
 }
 

@@ -224,3 +224,31 @@ async fn a_switch_over_that_has_stalled_cannot_hand_over_and_another_finishes() 
     tells(&pair.standby, &format!("standby switch-over {}", pair.source()), &["switched in"]);
     assert!(rows(&pair.primary, "docs") == rows(&pair.standby, "docs"));
 }
+
+#[test]
+fn a_demoted_server_is_compared_even_if_its_sync_names_a_snapshot() {
+    let pair = Pair::start();
+    load(&pair.primary, pair.folder.path(), "near");
+    let taken = json_of(&pair.primary, &["snapshot", "create"]);
+    let id = taken["snapshot"].as_str().expect("an id");
+    say(&pair.standby, &format!("snapshot restore {id}"));
+    let flags = format!("--once --snapshot {id}");
+    assert!(!pair.follow(&flags, &[]).contains("reading"));
+    for line in ["standby promote", WRITE, "standby demote"] {
+        say(&pair.standby, line);
+    }
+    let only_copy = rows(&pair.standby, "docs");
+    assert!(kept_rows(&pair, &pair.follow(&flags, &[])) == only_copy);
+    pair.assert_same(&["docs"]);
+}
+
+#[test]
+fn a_second_standby_does_not_pass_for_current_after_a_switch_over() {
+    let pair = Pair::in_step();
+    let third = Setup::new(&pair.folder.path().join("c")).start();
+    let line = format!("sync {} --standby --once", pair.source());
+    say(&third, &line);
+    say(&pair.standby, &format!("standby switch-over {}", pair.source()));
+    tells(&third, &line, &["error", "a third site"]);
+    tells(&pair.primary, "standby status", &["demoted by a switch-over"]);
+}
