@@ -11,17 +11,18 @@ use std::path::Path;
 /// The messages of the private module `unfrozen`: those that can hold sparse vectors, trees or keys.
 const UNFROZEN: &str = "Vectors ColumnValues RowBatch InsertRequest UpsertRequest UpdateRequest \
     DeleteRequest GetRequest GetResponse ScrollResponse ExportResponse Query Nearest Recommend \
-    ChangesResponse RowChange DeletedRows \
+    ChangesResponse RowChange DeletedRows EmbedRequest \
     Rerank AggregateRequest Examples SearchRequest SearchBatchRequest ExplainRequest Hits SearchResponse SearchBatchResponse";
 
 /// The fields that are shared instead of copied.
 const BYTES: [&str; 2] = [".vicinal.v1.Vectors.packed", ".vicinal.v1.MultiVectors.packed"];
 
-/// What stays as it was released. The last four answers are `Copy`, which their later text is not.
+/// What stays as it was released. The four answers here are `Copy` and the request is `Hash`, which their later fields are not.
 const RELEASED: &str = concat!(
     include_str!("build/released.txt"),
     "message DropCollectionResponse\nmessage DropColumnResponse\n",
-    "message DrainResponse\nmessage RemoveResponse\n"
+    "message DrainResponse\nmessage RemoveResponse\n",
+    "message EmbedRequest database collection column limit cursor skip_refused timeout_ms\n"
 );
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -105,7 +105,7 @@ class Qdrant(Mock):
 
 
 class Model(Mock):
-    """It notes the texts of rows, and refuses `poison`."""
+    """It notes the texts of rows, refuses `poison`, and fails at `fatal`."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -125,6 +125,8 @@ class Model(Mock):
         while self.held in texts:
             self.is_holding = True
             time.sleep(0.02)
+        if "fatal" in texts:
+            return 500, {}
         if self.is_down or "poison" in texts:
             return 503 if self.is_down else 400, {"error": {"message": "no"}}
         self.texts += [text for text in texts if text.startswith("text")]

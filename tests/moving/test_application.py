@@ -12,7 +12,8 @@ import systems
 from systems import exported, is_equal, pooler, printed, started, until, vicinal
 
 SEEDS = range(int(os.environ.get("SEEDS", "1")))
-LEFT_BEHIND = """SELECT pg_backend_pid()::text UNION ALL SELECT name FROM pg_settings WHERE source = 'session'
+LEFT_BEHIND = """SELECT pg_backend_pid()::text UNION ALL SELECT name || setting FROM pg_settings
+    WHERE name !~ '^(hnsw|ivfflat)' -- These come with the first use of pgvector.
     UNION ALL SELECT name FROM pg_prepared_statements"""
 MIGRATIONS = [
     "ALTER TABLE docs ADD c{n} int DEFAULT {n}",
@@ -34,7 +35,7 @@ WRITES = [
 
 def test_an_import_through_a_pooler_leaves_nothing_and_a_new_sync_is_refused(sql):
     sql("CREATE TABLE docs (id int PRIMARY KEY, body text, v vector(1)); INSERT INTO docs VALUES (1, 'a', '[1]')")
-    with pooler(sql, 1) as url, psycopg.connect(url, autocommit=True) as application:
+    with pooler(sql, 1) as url, psycopg.connect(url, autocommit=True, application_name="shop") as application:
         before = application.execute(LEFT_BEHIND).fetchall()
         assert "direct connection" in vicinal(f"sync --from {url} --table docs -c docs", 1)
         assert not printed("list --json") and not sql("TABLE pg_publication")
@@ -83,6 +84,16 @@ def test_the_stream_never_counts_as_a_synchronous_standby(sql, line):
             assert not sql("SELECT 1 FROM pg_stat_replication WHERE sync_priority > 0")
         finally:
             sql.set("synchronous_standby_names", "away")
+
+
+def test_a_publication_that_fails_updates_is_dropped_until_the_table_fits(sql, line):
+    with started(line) as sync:
+        sync.says("following")
+        sql("ALTER TABLE docs REPLICA IDENTITY FULL, ADD twice int GENERATED ALWAYS AS (2 * n) VIRTUAL")
+        sync.says("REPLICA IDENTITY DEFAULT")
+        sql("UPDATE docs SET n = 0")
+        sql("ALTER TABLE docs REPLICA IDENTITY DEFAULT")
+        sync.until(lambda: is_equal(sql))
 
 
 def application(url, draw, has_ended, done):

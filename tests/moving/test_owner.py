@@ -62,7 +62,7 @@ def test_a_state_file_without_a_position_goes_on(sql, line, model):
     old = {name: new[name] for name in ("slot", "origin", "pair", "columns")}
     old["owned"] = f"{cluster}/{int(number) + 1}"
     [(table,)] = sql(Path(__file__).with_name("shape.sql").read_text())
-    collection = f'{int(number) + 1} ["vector", "body", "n"] [Some(String), Some(Int64)]'
+    collection = f'{int(number) + 1} ["body", "n", "vector"] [Some(String), Some(Int64)]'
     both = f'{table} {old["owned"]} ["body", "n"] [] {collection} {new["publication"]} false'
     old["shape"] = xxh3_64_hexdigest(both.encode())
     Path("docs.sync.json").write_text(json.dumps({"clusters": [], "copies": {}, "table": old}))

@@ -199,3 +199,13 @@ def test_texts_that_come_back_are_not_paid_again(sql, line, model):
             sql(change)
             sync.until(lambda: is_equal(sql))
     assert len(model.texts) == 50 and len({str(row["vector"]) for row in exported("docs").values()}) == 50
+
+
+def test_a_column_stays_left_out_under_another_name(sql):
+    sql("""CREATE TABLE docs (id int PRIMARY KEY, body text, note text, secret text);
+        INSERT INTO docs VALUES (1, 'a', 'b', 'c')""")
+    line = f"sync --from {sql.url} --table docs -c docs --text body --leave-out secret --once"
+    vicinal(line)
+    sql("ALTER TABLE docs DROP note; ALTER TABLE docs RENAME secret TO note")
+    vicinal(line)
+    assert exported("docs") == {1: {"body": "a", "note": None}}

@@ -2,7 +2,7 @@
 
 from urllib.request import urlopen
 
-from systems import exported, free_port, is_equal, started, vicinal
+from systems import exported, free_port, is_equal, serving, started, vicinal
 
 
 def test_a_row_stays_without_its_bad_value_and_is_counted(sql):
@@ -51,3 +51,43 @@ def test_changes_go_on_while_the_model_is_down(sql, line, model):
         model.is_down = False
         sync.until(lambda: is_equal(sql))
     assert model.texts[50:] == ["text anew"]
+
+
+def test_a_text_at_which_the_model_fails_holds_up_no_other(sql, line):
+    with started(line) as sync:
+        sql("UPDATE docs SET body = CASE id WHEN 7 THEN 'fatal' ELSE body || ' anew' END")
+        sync.says("no embedding: id 7")
+        sync.until(lambda: [key for key, row in exported("docs").items() if not row["vector"]] == [7])
+
+
+def test_a_row_at_which_the_condition_fails_is_left_out(sql, line):
+    line += " --where '100 / n > 0' --once"
+    for key in (1, 2):
+        sql(f"UPDATE docs SET n = CASE WHEN id <= {key} THEN 0 ELSE n + 1 END")
+        assert f"bad row: id {key}: Postgres says: division" in vicinal(line)
+        assert len(exported("docs")) == 50 - key
+    sql("UPDATE docs SET n = 0")
+    assert "division by zero" in vicinal(line, 1) and len(exported("docs")) == 48
+
+
+def test_a_text_does_not_become_another_number(sql, line):
+    vicinal(f"import -c once {sql.url} --table docs --text body")
+    sql("ALTER TABLE docs ALTER n TYPE text USING CASE id WHEN 7 THEN '007' ELSE n::text END")
+    line = f"sync --from {sql.url} --table docs -c once"
+    assert "1 row without a value" in vicinal(f"{line} --once --overwrite")
+    assert [exported("once")[key]["n"] for key in (6, 7)] == [6, None]
+    vicinal(f"{line} --check", 1)
+
+
+def test_a_row_that_leaves_the_rule_of_the_syncs_key_is_taken_out(sql, line, monkeypatch):
+    # This server gets keys. The next test has the first again.
+    monkeypatch.setenv("VICINAL_ADDRESS", "")
+    with serving(SEARCH__PROFILE_MACHINE="false", STORAGE__DISK_RESERVE_BYTES="1048576"):
+        vicinal(f"import -c docs {sql.url} --table docs --text body")
+        vicinal("roles grant some write --on docs --rows 'n > 0'")
+        vicinal("keys create root --role admin --out root")
+        vicinal("keys create some --role some --out some --key-file root")
+        monkeypatch.setenv("VICINAL_KEY_FILE", "some")
+        sql("UPDATE docs SET n = 0 WHERE id = 7")
+        said = vicinal(f"sync --from {sql.url} --table docs -c docs --once --overwrite")
+        assert "only in a file" in said and "bad row: id 7" in said and len(exported("docs")) == 49

@@ -198,6 +198,8 @@ export interface Calls {
   "Standby/Demote": { request: vicinal_v1_DemoteRequest; answer: vicinal_v1_DemoteResponse };
   /** Says whether the server is a standby, of whom, and how far it is. It needs the right `read`. */
   "Standby/DescribeStandby": { request: vicinal_v1_DescribeStandbyRequest; answer: vicinal_v1_DescribeStandbyResponse };
+  /** Gives what the sync of a table keeps with its collection. It needs the right read on all its rows. It needs the right `read`. */
+  "Standby/DescribeTableSync": { request: vicinal_v1_DescribeTableSyncRequest; answer: vicinal_v1_DescribeTableSyncResponse };
   /** Gives all users, keys and roles as opaque texts, with the hashes of their secrets. It needs the right `admin` on everything. */
   "Standby/ExportAccess": { request: vicinal_v1_ExportAccessRequest; answer: vicinal_v1_ExportAccessResponse };
   /** Makes the caller the owner of a standby. It is ABORTED while another owner has precedence. It needs the right `manage`. */
@@ -210,6 +212,8 @@ export interface Calls {
   "Standby/Promote": { request: vicinal_v1_PromoteRequest; answer: vicinal_v1_PromoteResponse };
   /** Stores how far the owner is. It is ABORTED if the standby has another owner. It needs the right `manage`. */
   "Standby/ReportProgress": { request: vicinal_v1_ReportProgressRequest; answer: vicinal_v1_ReportProgressResponse };
+  /** Stores that, and makes the caller the owner. It needs the right write on all rows. From then on, a write with another token in the header `vicinal-table-sync` is ABORTED. Writes without that header go on. It needs the right `write`. */
+  "Standby/ReportTableSync": { request: vicinal_v1_ReportTableSyncRequest; answer: vicinal_v1_ReportTableSyncResponse };
   /** Gives them to a copy. It needs the right `manage`. */
   "Standby/SetNotes": { request: vicinal_v1_SetNotesRequest; answer: vicinal_v1_SetNotesResponse };
   /** Makes the store this cluster's, and ends a conflict with a copy of it. Sweeps then remove all packs that this cluster does not name, also those of the other cluster. It needs the right `admin` on everything. */
@@ -2898,6 +2902,24 @@ export type vicinal_v1_DescribeStandbyResponse = {
   roles?: Array<vicinal_v1_StandbyRole> | undefined;
 };
 
+export type vicinal_v1_DescribeTableSyncRequest = {
+  /** Name or alias. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+};
+
+export type vicinal_v1_DescribeTableSyncResponse = {
+  /** Whether the feature level in force can store it. */
+  isSupported?: boolean | undefined;
+  /** The reports that are stored so far. */
+  reports?: string | undefined;
+  /** The columns that row rules read. A null in one may show a row to others. */
+  ruledColumns?: Array<string> | undefined;
+  /** As the owner has last reported it. Empty if the collection never had one. */
+  state?: string | undefined;
+};
+
 /** Which values come first. - `DIRECTION_ASCENDING`: Smallest first. - `DIRECTION_DESCENDING`: Largest first. */
 export type vicinal_v1_Direction = "DIRECTION_UNSPECIFIED" | "DIRECTION_ASCENDING" | "DIRECTION_DESCENDING";
 
@@ -3022,6 +3044,8 @@ export type vicinal_v1_EmbedRequest = {
   cursor?: string | undefined;
   /** Default: `default`. */
   database?: string | undefined;
+  /** Only the rows that pass. Give the same with each page. */
+  filter?: vicinal_v1_Filter | undefined;
   /** Rows to look at; 1 to 16,384, default 256. */
   limit?: number | undefined;
   /** Whether a row is passed over if the model refuses its text. Default: no, the request fails and names the row. */
@@ -4435,6 +4459,32 @@ export type vicinal_v1_ReportProgressRequest = {
 };
 
 export type vicinal_v1_ReportProgressResponse = { [key: string]: never };
+
+export type vicinal_v1_ReportTableSyncRequest = {
+  /** Name or alias. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+  /** Whether the owner stops. */
+  isLast?: boolean | undefined;
+  /** The caller's process id. The server adds its address. */
+  processId?: number | undefined;
+  /** The reports that the caller knows of. It is ABORTED if fewer are stored, or more by another owner. */
+  reports?: string | undefined;
+  /** Whether the answer waits until the writes of earlier owners have ended. */
+  settles?: boolean | undefined;
+  /** An opaque text of at most 256 KiB. */
+  state?: string | undefined;
+  /** A random number above 0. A new one takes over. */
+  token?: string | undefined;
+  /** Whether another owner has precedence that has reported in the last 15 seconds. */
+  waits?: boolean | undefined;
+};
+
+export type vicinal_v1_ReportTableSyncResponse = {
+  /** With this one. */
+  reports?: string | undefined;
+};
 
 export type vicinal_v1_RequestInFlight = {
   /** The last phase that it has ended. */

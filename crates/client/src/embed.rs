@@ -5,7 +5,7 @@ use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
 use crate::probe::Feature;
-use crate::proto;
+use crate::{proto, unfrozen};
 
 /// Has the server embed the rows that lack a vector, page by page. It can be begun anew at any time.
 ///
@@ -22,7 +22,7 @@ use crate::proto;
 pub struct Embed {
     collection: Collection,
     /// The request for the next page.
-    message: proto::EmbedRequest,
+    message: unfrozen::EmbedRequest,
     has_ended: bool,
 }
 
@@ -30,7 +30,7 @@ impl Collection {
     /// Embeds the rows that lack a vector in a column with a model.
     pub fn embed(&self) -> Embed {
         let (database, collection) = (self.client().database(), self.name().to_owned());
-        let message = proto::EmbedRequest { database, collection, ..Default::default() };
+        let message = unfrozen::EmbedRequest { database, collection, ..Default::default() };
         Embed { collection: self.clone(), message, has_ended: false }
     }
 }
@@ -74,7 +74,9 @@ impl Embed {
             return Ok(None);
         }
         let send = |link: Link, request| async move {
-            link.rows().embed(request).await.map_err(|status| Feature::Ranking.explained(status))
+            let answer =
+                link.unary::<_, proto::EmbedResponse>("/vicinal.v1.Rows/Embed", request).await;
+            answer.map_err(|status| Feature::Ranking.explained(status))
         };
         let client = self.collection.client();
         let answer: proto::EmbedResponse = client.call(self.message.clone(), send).await?;

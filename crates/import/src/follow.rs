@@ -19,6 +19,7 @@ mod target;
 mod filling;
 mod flaws;
 mod recall;
+mod suspects;
 mod writing;
 
 mod checking;
@@ -49,10 +50,13 @@ pub fn run(mut job: Job) -> Result<(), Failure> {
             let mut pause = PAUSE;
             match outcome {
                 Ok(()) => return Ok(()),
-                Err(End::Changed) => continue,
+                Err(End::Changed) => pause /= 20,
                 Err(End::Taken(error)) => job.waits().begin(error),
                 Err(End::Unfit(error)) if goes_on => {
                     job.waits().begin(error);
+                    if let Err(error) = starting::bound_slot(&mut job) {
+                        job.say_once(&format!("the slot cannot be advanced meanwhile: {error}"));
+                    }
                     pause *= 5;
                 }
                 Err(End::Failed(error)) if goes_on && job.patience.bears(&error) => {

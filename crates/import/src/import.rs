@@ -173,28 +173,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         return documents::run(&folders, &args.target, &options, args.json.into());
     }
 
-    let mut options = Options {
-        mode: match (args.update, args.upsert) {
-            (true, _) => Mode::Update,
-            (_, true) => Mode::Upsert { existing_only: args.existing_only },
-            _ => Mode::Insert,
-        },
-        condition: args.condition.filter()?,
-        choices: args.files.choices(),
-        shards: args.shards,
-        replication: args.replication,
-        tiering: args.tiering.clone(),
-        numbering: args.first_id.map(Numbering::From).or(args.append.then_some(Numbering::Append)),
-        on_bad_row: if args.skip_bad {
-            OnBadRow::Skip { report: args.bad_rows.clone() }
-        } else {
-            OnBadRow::Stop
-        },
-        batch_rows: args.batch_rows.map(|rows| rows as usize),
-        in_flight: args.in_flight as usize,
-        rate: args.rate,
-        wait_indexed: args.wait_indexed,
-    };
+    let mut options = options_of(args)?;
     if let Some(url) = args.files.url().filter(|_| args.files.files.len() == 1) {
         let (address, table) = (address(url, &args.source)?, args.table.as_deref());
         let job = databases::Job {
@@ -219,6 +198,31 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         }
         let loaded = load::load_undoably(&client, &args.target, source, &options).await?;
         print(&loaded, client.session_positions().as_deref().map(session_text), args)
+    })
+}
+
+fn options_of(args: &Args) -> Result<Options, Failure> {
+    Ok(Options {
+        mode: match (args.update, args.upsert) {
+            (true, _) => Mode::Update,
+            (_, true) => Mode::Upsert { existing_only: args.existing_only },
+            _ => Mode::Insert,
+        },
+        condition: args.condition.filter()?,
+        choices: args.files.choices(),
+        shards: args.shards,
+        replication: args.replication,
+        tiering: args.tiering.clone(),
+        numbering: args.first_id.map(Numbering::From).or(args.append.then_some(Numbering::Append)),
+        on_bad_row: if args.skip_bad {
+            OnBadRow::Skip { report: args.bad_rows.clone() }
+        } else {
+            OnBadRow::Stop
+        },
+        batch_rows: args.batch_rows.map(|rows| rows as usize),
+        in_flight: args.in_flight as usize,
+        rate: args.rate,
+        wait_indexed: args.wait_indexed,
     })
 }
 

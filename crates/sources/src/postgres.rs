@@ -22,7 +22,7 @@ pub use changes::Changes;
 pub use columns::Column;
 pub use connection::Postgres;
 pub use keys::{JOINED_ID, Key, Keys, Tenancy};
-pub use reads::{Cursor, Page, Reads};
+pub use reads::{Cursor, Page, Reads, Unreadable};
 pub use relation::{Relation, Wanted};
 pub use shape::Fact;
 pub use slot::{Feed, Slot};

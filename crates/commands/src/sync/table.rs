@@ -49,6 +49,13 @@ pub(super) fn run(
     job.report = Arc::new(move |event| match event {
         Event::InStep(us) => shared.known().table_in_step_us = Some((name.clone(), us)),
         Event::Waiting { subject, failure } => shared.note(&subject, failure),
+        Event::Spare(true) => shared.known().table_in_step_us = None,
+        Event::Spare(false) => {
+            shared
+                .known()
+                .table_in_step_us
+                .get_or_insert_with(|| (name.clone(), SystemClock.unix_micros()));
+        }
         Event::Flawed(counts) => shared.known().flawed = counts,
     });
     // It blocks, and a signal does not wait for it.

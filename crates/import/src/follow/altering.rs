@@ -59,7 +59,7 @@ pub(super) fn restore_names(
 
 pub(super) fn lost(relation: &Relation, column: &str) -> Error {
     Error::new(format!(
-        "no column of {} gives `{column}` any more; name one with --rename COLUMN={column}, or drop it from the collection with `vicinal apply --drop-columns`",
+        "no column of {} gives `{column}` any more, or --leave-out or --only excludes it; name one with --rename COLUMN={column}, or drop it from the collection with `vicinal apply --drop-columns`",
         relation.name
     ))
 }
@@ -128,11 +128,46 @@ fn change_of(job: &Job, origin: &Origin, column: &Column, target: &Target) -> Op
     }
     let ours = target.scalar_type(&origin.column)?;
     let theirs = column.field.scalar?;
-    let flags = &job.args.column;
-    let is_stated =
-        flags.choices().types.iter().any(|(typed, _)| column.is_named(flags.old_name(typed)));
-    (kind(column) != origin.kind && !holds(ours, theirs) && !is_stated)
+    (kind(column) != origin.kind && !holds(ours, theirs) && !is_stated(job, column))
         .then(|| format!("column `{name}` has changed from {ours} to {theirs}"))
+}
+
+/// Names a column whose values are converted without the user's word, and keeps texts from changing as integers.
+pub(super) fn watch_conversion(job: &mut Job, column: &mut Column, ours: ScalarType) {
+    if column.field.scalar == Some(ScalarType::String)
+        && ours != ScalarType::String
+        && column.is_read()
+        && !is_stated(job, column)
+    {
+        job.say_once(&format!("column `{}` is text in Postgres, and is converted to {ours} before it is written or compared", column.name));
+        if ours.int_range().is_some() {
+            column.demand_numerals();
+        }
+    }
+}
+
+/// Whether `--type` names it.
+fn is_stated(job: &Job, column: &Column) -> bool {
+    let flags = &job.args.column;
+    flags.choices().types.iter().any(|(typed, _)| column.is_named(flags.old_name(typed)))
+}
+
+/// Keeps `--leave-out` on its columns when they are renamed.
+pub(super) fn withhold(job: &mut Job, relation: &mut Relation) {
+    let before = std::mem::take(&mut job.saved.withheld);
+    for name in job.args.column.choices().leave_out {
+        let number = before.get(&name).filter(|_| job.saved.table == relation.oid);
+        let own = job.args.column.old_name(&name);
+        if relation.place(own).is_none()
+            && let Some(renamed) =
+                relation.columns.iter_mut().find(|column| Some(&column.number) == number)
+        {
+            own.clone_into(&mut renamed.field.name);
+        }
+        job.saved
+            .withheld
+            .extend(relation.place(own).map(|at| (name, relation.columns[at].number)));
+    }
 }
 
 /// Whether a column takes all values of another type, and none changes its meaning.

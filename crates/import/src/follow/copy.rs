@@ -224,12 +224,8 @@ async fn fillings(
     }
     for embedded in target.embedded.iter().filter(|embedded| embedded.is_nullable) {
         let waits = job.waits_for(&format!("model {}", embedded.model));
-        let [at_retry, at_limit] = [waits.clone(), waits.clone()];
-        let builder = job
-            .connection
-            .builder()
-            .map_err(Error::new)?
-            .on_retry(move |error, _| at_retry.begin(error));
+        let at_limit = waits.clone();
+        let builder = job.connection.builder().map_err(Error::new)?;
         let builder = builder.wait_for_models(move |error, asked| {
             at_limit.begin(error);
             asked

@@ -14,6 +14,8 @@ pub enum Event {
         /// Why.
         failure: Option<Failure>,
     },
+    /// It begins or ends waiting for another sync. Meanwhile it has no lag.
+    Spare(bool),
     /// The counts have changed.
     Flawed(Flawed),
 }

@@ -4,10 +4,11 @@
 
 use super::flaws::{Flaw, Flaws, Lack, Policy};
 use super::patience::{PAUSE, Waits};
+use super::suspects::{Call, Suspects, Verdict};
 use super::target::{Embedded, Target};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use vicinal_client::proto::{self, value::Kind};
 use vicinal_client::{Code, Collection, Result, Scroll};
 use vicinal_sources::postgres::Key;
@@ -24,6 +25,9 @@ const KEYS_MAX: usize = 20_000;
 
 /// The time between two looks at an empty list.
 const REST: Duration = Duration::from_millis(25);
+
+/// A text at which the model has failed is tried again after this time, since that may have been chance.
+const RETRY: Duration = Duration::from_secs(300);
 
 /// Fills one column.
 pub(super) struct Filling {
@@ -47,6 +51,20 @@ pub(super) struct Owed {
     pub(super) done_us: u64,
     /// The rows with a refused text, if such rows are to be left out.
     pub(super) refused: BTreeSet<Key>,
+}
+
+/// What goes from one round to the next.
+#[derive(Default)]
+struct Progress<'a> {
+    search: Option<Search<'a>>,
+    suspects: Suspects,
+    /// The earliest first.
+    culprits: VecDeque<Culprit>,
+}
+
+struct Culprit {
+    key: Key,
+    due: Instant,
 }
 
 /// Finds the rows that have a text and no vector.
@@ -107,14 +125,15 @@ impl Filling {
 
     /// It ends only at a failure, and only if any failure ends the sync.
     pub(super) async fn run(self: Arc<Self>) -> vicinal_client::Error {
-        let mut search = None;
+        let mut progress = Progress::default();
         loop {
-            match self.round(&mut search).await {
-                Ok(()) => self.waits.end(),
+            match self.round(&mut progress).await {
+                Ok(()) if progress.suspects.is_empty() => self.waits.end(),
+                Ok(()) => {}
                 Err(error) if !self.waits.goes_on => return error,
                 Err(error) => {
                     self.waits.begin(error);
-                    search = None;
+                    progress.search = None;
                     self.add_unlisted();
                     tokio::time::sleep(PAUSE).await;
                 }
@@ -122,36 +141,95 @@ impl Filling {
         }
     }
 
-    async fn round<'a>(&'a self, search: &mut Option<Search<'a>>) -> Result<()> {
+    async fn round<'a>(&'a self, progress: &mut Progress<'a>) -> Result<()> {
         let began_us = SystemClock.unix_micros();
-        if search.is_none() && !std::mem::replace(&mut self.owed().is_listed, true) {
-            *search = Some(Search::new(&self.target, &self.embedded));
+        let successes = progress.suspects.successes;
+        let keys = self.next_keys(progress).await?;
+        let repeats = progress.suspects.take_next();
+        if !repeats.is_empty() && self.make(repeats, progress).await? {
+            // The model is back, and whole calls are cheaper.
+            progress.suspects = Suspects::default();
+            self.add_unlisted();
         }
-        let mut keys = std::mem::take(&mut self.owed().keys);
-        if let Some(pages) = search {
-            match pages.next().await? {
-                Some(found) => keys
-                    .extend(found.into_iter().filter(|key| !self.flaws.has(Lack::Embedding, key))),
-                None => *search = None,
+        for group in keys.chunks(CALLS * CALL_ROWS) {
+            let calls =
+                group.chunks(CALL_ROWS).map(|keys| Call { keys: keys.to_vec(), failed_at: None });
+            if !self.make(calls.collect(), progress).await? && keys.len() > group.len() {
+                self.add_unlisted();
+                break;
             }
         }
-        let keys = Vec::from_iter(keys);
-        for keys in keys.chunks(CALLS * CALL_ROWS) {
-            let calls = Vec::from_iter(keys.chunks(CALL_ROWS).map(|keys| self.fill(keys)));
-            futures_util::future::join_all(calls).await.into_iter().collect::<Result<()>>()?;
+        if let Some(Culprit { key, .. }) =
+            progress.culprits.pop_front_if(|first| first.due < SystemClock.now())
+        {
+            self.flaws.replace(Lack::Embedding, [&key], &[]);
+            self.add(std::iter::once(key));
         }
-        if search.is_none() && self.owed().is_listed {
+        if !progress.suspects.is_empty() && progress.suspects.successes == successes {
+            tokio::time::sleep(PAUSE).await;
+        } else if progress.suspects.is_empty() && progress.search.is_none() && self.owed().is_listed
+        {
             self.owed().done_us = began_us;
             tokio::time::sleep(REST).await;
         }
         Ok(())
     }
 
-    async fn fill(&self, keys: &[Key]) -> Result<()> {
+    /// The fresh ones, and a page of the others.
+    async fn next_keys<'a>(&'a self, progress: &mut Progress<'a>) -> Result<Vec<Key>> {
+        if progress.search.is_none() && !std::mem::replace(&mut self.owed().is_listed, true) {
+            progress.search = Some(Search::new(&self.target, &self.embedded));
+        }
+        let mut keys = std::mem::take(&mut self.owed().keys);
+        if let Some(pages) = &mut progress.search {
+            match pages.next().await? {
+                Some(found) => keys
+                    .extend(found.into_iter().filter(|key| !self.flaws.has(Lack::Embedding, key))),
+                None => progress.search = None,
+            }
+        }
+        let suspected = progress.suspects.keys();
+        Ok(keys.into_iter().filter(|key| !suspected.contains(key)).collect())
+    }
+
+    /// Makes calls at once. Returns whether all have succeeded.
+    async fn make(&self, calls: Vec<Call>, progress: &mut Progress<'_>) -> Result<bool> {
+        let fills = Vec::from_iter(calls.iter().map(|call| self.fill(&call.keys)));
+        let outcomes = futures_util::future::join_all(fills).await;
+        let is_whole = outcomes.iter().all(Result::is_ok);
+        progress.suspects.successes +=
+            outcomes.iter().flatten().filter(|rows| **rows > 0).count() as u64;
+        for (call, outcome) in calls.into_iter().zip(outcomes) {
+            let Err(error) = outcome else { continue };
+            if !self.waits.goes_on {
+                return Err(error);
+            }
+            self.waits.begin(&error);
+            match progress.suspects.add(call) {
+                Verdict::Kept => {}
+                Verdict::Forgotten => self.add_unlisted(),
+                Verdict::Culprit(key) => {
+                    let reason = format!("the model fails at its text, and takes others: {error}");
+                    self.flaws.replace(
+                        Lack::Embedding,
+                        [],
+                        &[Flaw { key: key.clone(), lack: Lack::Embedding, reason }],
+                    );
+                    progress.culprits.push_back(Culprit { key, due: SystemClock.now() + RETRY });
+                }
+            }
+        }
+        Ok(is_whole)
+    }
+
+    /// Returns the rows that have got their vector.
+    async fn fill(&self, keys: &[Key]) -> Result<u64> {
+        let mut embedded = 0;
         let filter = self.target.filter(keys);
         let mut pages =
             self.collection.embed().column(&self.embedded.column).filter(filter).skip_refused();
         while let Some(page) = pages.next_page().await? {
+            embedded += page.embedded;
             let found = Vec::from_iter(page.refused.into_iter().map(|refused| self.flaw(refused)));
             if self.policy == Policy::LeaveOut {
                 self.owed().refused.extend(found.into_iter().map(|flaw| flaw.key));
@@ -159,7 +237,7 @@ impl Filling {
                 self.flaws.replace(Lack::Embedding, found.iter().map(|flaw| &flaw.key), &found);
             }
         }
-        Ok(())
+        Ok(embedded)
     }
 
     fn flaw(&self, refused: proto::RefusedText) -> Flaw {

@@ -31,9 +31,7 @@ pub(super) async fn fit(
     owner: Option<&mut Owner>,
 ) -> Result<Fitted, End> {
     let target = destination.target.as_ref();
-    // What once has fitted may fit again, after the rest of a migration.
-    let is_migrated = job.has_followed;
-    let unfit = |error: Error| if is_migrated { End::Unfit(error) } else { End::Failed(error) };
+    altering::withhold(job, &mut relation);
     let mut flags = job.args.column.clone();
     if let Some(target) = target.filter(|_| !job.saved.origins.is_empty()) {
         altering::restore_names(job, &mut relation, target)?;
@@ -50,14 +48,14 @@ pub(super) async fn fit(
     }
     let tenant = options.choices.shard_key.as_deref().or(target.and_then(Target::shard_key));
     let tenant = tenant.and_then(|name| relation.place(flags.old_name(name)));
-    let keys = relation.keys(tenant).map_err(unfit)?;
+    let keys = relation.keys(tenant).map_err(|error| job.unfit(error))?;
     options.choices.leave_out.extend(job.args.part.narrow(&mut relation, &flags));
     if keys.is_joined() {
         relation.join_ids(&keys);
         options.choices.leave_out.push(JOINED_ID.to_owned());
     }
     target.inspect(|target| anticipate(job, &mut relation, target, &flags));
-    relation.prepare().map_err(unfit)?;
+    relation.prepare().map_err(|error| job.unfit(error))?;
     let unfed = match target {
         Some(target) => altering::declare(job, &mut relation, target, owner).await?,
         None => Vec::new(),
@@ -68,13 +66,13 @@ pub(super) async fn fit(
         Source::of_database(&reads.relation.name.clone(), reads.sample()?.open(), read.clone());
     let source = source.map_err(Error::new)?;
     if source.column_names().count() != reads.relation.columns.len() {
-        return Err(unfit(Error::new("--rename gives two columns the same name")));
+        return Err(job.unfit(Error::new("--rename gives two columns the same name")));
     }
     let layout = lay_out(job, &destination.client, source, &options)
         .await
         .map_err(Error::new)
-        .map_err(unfit)?;
-    check_fit(job, &reads, &layout, target).map_err(unfit)?;
+        .map_err(|error| job.unfit(error))?;
+    check_fit(job, &reads, &layout, target).map_err(|error| job.unfit(error))?;
     let mut fitted = Fitted { reads, layout, options: read, unfed };
     fitted.settle(job);
     Ok(fitted)
@@ -171,6 +169,9 @@ impl Fitted {
         for (at, column) in relation.columns.iter_mut().enumerate() {
             let name = column.field.name.clone();
             let fed = self.layout.column_of(at);
+            if let Some(ours) = self.layout.scalars.iter().find(|ours| Some(&*ours.name) == fed) {
+                altering::watch_conversion(job, column, ours.scalar);
+            }
             if let Some(unfed) = self.unfed.iter().find(|unfed| unfed.origin.name == name) {
                 origins.push(unfed.origin.clone());
             } else if fed.is_some() || column.is_read() && column.lacks_dimension() {

@@ -2,7 +2,7 @@
 
 use super::events::Report;
 use super::flaws::Policy;
-use super::patience::{Patience, Waits};
+use super::patience::{End, Patience, Waits};
 use super::recall::Recall;
 use super::saved::Saved;
 use crate::column_flags::ColumnArgs;
@@ -158,6 +158,11 @@ impl Job {
             (false, true) => Policy::LeaveOut,
             (false, false) => Policy::KeepRow,
         }
+    }
+
+    /// What once has fitted may fit again, after the rest of a migration.
+    pub(super) fn unfit(&self, error: Error) -> End {
+        if self.has_followed && !error.is_passing { End::Unfit(error) } else { End::Failed(error) }
     }
 
     /// The waits that hold up all changes.

@@ -3,6 +3,7 @@
 //! A lock in Postgres says whose turn it is, and passes on as soon as a process dies. The token that
 //! the collection keeps makes that safe: a former owner's write is refused.
 
+use super::events::Event;
 use super::job::{FileNeed, Job};
 use super::patience::{End, PAUSE};
 use super::target::Target;
@@ -10,6 +11,7 @@ use vicinal_client::Client;
 use vicinal_client::proto::ReportTableSyncRequest;
 use vicinal_sources::Error;
 use vicinal_sources::postgres::{Replication, Slot};
+use vicinal_terminal::output;
 use xxhash_rust::xxh3::xxh3_64;
 
 const POLLING: &str =
@@ -49,11 +51,16 @@ pub(super) async fn await_turn(job: &mut Job, slot: &Slot) -> Result<Option<Repl
     while !replication.try_lock(&slot.name)? {
         refusals += 1;
         // Our own last connection may not have ended yet.
-        if refusals > 20 {
-            job.waits().begin("another sync follows the table into this collection, and this one takes over when that ends");
+        if refusals == 20 {
+            job.waits().end();
+            (job.report)(Event::Spare(true));
+            output::note(
+                "waiting: another sync follows the table into this collection, and this one takes over when that ends",
+            );
         }
         tokio::time::sleep(if refusals > 20 { PAUSE / 2 } else { PAUSE / 20 }).await;
     }
+    (job.report)(Event::Spare(false));
     Ok(Some(replication))
 }
 

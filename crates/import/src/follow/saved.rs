@@ -1,7 +1,7 @@
 //! What a sync keeps between two runs. It has no id, no value and no password.
 
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use vicinal_sources::postgres::Fact;
 use vicinal_types::{Clock as _, SystemClock};
 use xxhash_rust::xxh3::xxh3_64;
@@ -28,6 +28,8 @@ pub struct Saved {
     /// The number of the table.
     pub(super) table: u32,
     pub(super) origins: Vec<Origin>,
+    /// The numbers of the columns that `--leave-out` names.
+    pub(super) withheld: BTreeMap<String, i16>,
     /// The hashes of all that the rows depend on, beside their values.
     pub(super) facts: BTreeSet<u64>,
     /// Set while all rows must be compared. Each new cause gives another number.
@@ -94,7 +96,7 @@ mod tests {
         let text = concat!(
             r#"{"slot":"s","origin":"o","pair":"p","owned":"c/1","columns":["a"],"shape":null,"position":9,"#,
             r#""publication":"1 2","table":3,"origins":[{"column":"a","name":"A","number":2,"kind":"int64","#,
-            r#""is_awaited":false}],"facts":[16629034431890738719],"comparison":5,"policy":6,"#,
+            r#""is_awaited":false}],"withheld":{"b":4},"facts":[16629034431890738719],"comparison":5,"policy":6,"#,
             r#""left_out":{"hashes":[7],"counted":0},"incomplete":{"hashes":[],"counted":8}}"#
         );
         let mut saved: Saved = serde_json::from_str(text).unwrap();

@@ -23,10 +23,19 @@ const UNFIT_LOG_BYTES_MAX: u64 = 256 << 20;
 pub(super) async fn attempt(job: &mut Job) -> Result<(), End> {
     let mut first = Pair::open(job).await?;
     first.check_ours(job).await?;
+    if first.slot.withdraw_if_harmful(&first.relation).map_err(|error| job.unfit(error))? {
+        output::note(
+            "the publication is dropped, since it made the table's updates and deletes fail; it is made again when the table fits",
+        );
+    }
     if !job.saved.is_established() {
         first.relation.keys(None)?;
     }
-    first.slot.check_needs(&first.relation)?;
+    first
+        .relation
+        .check_readable()
+        .and(first.slot.check_needs(&first.relation))
+        .map_err(|error| job.unfit(error))?;
     let lock = owning::await_turn(job, &first.slot).await?;
     let locked = first.slot.name.clone();
     drop(first);
@@ -37,20 +46,20 @@ pub(super) async fn attempt(job: &mut Job) -> Result<(), End> {
         return Err(End::Changed);
     }
     let Some(target) = pair.destination.target.clone() else { return create(job, pair).await };
-    let slot = pair.slot.clone();
     let mut owner = Owner::take(job, &pair.destination.client, &target, lock.as_ref()).await?;
     let outcome = follow(job, pair, &mut owner, lock).await;
     owner.leave().await;
-    if matches!(outcome, Err(End::Unfit(_)))
-        && job.saved.position > 0
-        && let Some(position) = slot.position()?
-    {
-        let end = slot.session.log_end()?;
-        if end > position + UNFIT_LOG_BYTES_MAX {
-            slot.advance(end)?;
-        }
-    }
     outcome
+}
+
+/// Keeps the slot from filling the disk while its table does not fit.
+pub(super) fn bound_slot(job: &mut Job) -> Result<(), Error> {
+    let slot = Slot { name: job.saved.slot.clone(), session: job.connect()? };
+    let end = slot.session.log_end()?;
+    // Only a state with a position notices it.
+    let is_due = job.saved.position > 0
+        && slot.position()?.is_some_and(|position| end > position + UNFIT_LOG_BYTES_MAX);
+    if is_due { slot.advance(end) } else { Ok(()) }
 }
 
 async fn create(job: &mut Job, pair: Pair) -> Result<(), End> {

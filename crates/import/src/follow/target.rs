@@ -37,6 +37,10 @@ pub(super) struct Embedded {
 
 impl Target {
     pub(super) async fn open(client: &Client, name: &str) -> Result<Self> {
+        Self::of(client, name, client.collection(name).describe().await?).await
+    }
+
+    async fn of(client: &Client, name: &str, described: Described) -> Result<Self> {
         let collection = client.collection(name);
         let sync = match client.table_sync(name).await {
             Err(error) if [Code::Unimplemented, Code::PermissionDenied].contains(&error.code()) => {
@@ -44,7 +48,6 @@ impl Target {
             }
             sync => Some(sync?),
         };
-        let described = collection.describe_local().await?;
         let vectors = described.spec.iter().flat_map(|spec| &spec.vectors);
         let embedded = vectors.filter_map(|vector| {
             let embed =
@@ -67,7 +70,8 @@ impl Target {
 
     /// Whether its columns, models or row rules are others by now.
     pub(super) async fn has_changed(&self, client: &Client) -> Result<bool> {
-        let now = Self::open(client, self.collection.name()).await?;
+        let now = Self::of(client, self.collection.name(), self.collection.describe_local().await?)
+            .await?;
         Ok(shape(&now.described) != shape(&self.described)
             || now.embedded != self.embedded
             || now.lenient() != self.lenient())

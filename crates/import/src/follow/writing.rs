@@ -12,11 +12,10 @@ use std::sync::Arc;
 use vicinal_client::{Client, Code, Filter, Rows};
 use vicinal_files::{ChunkSize, Layout, Place, ReadOptions, Reader, Repeats, Source};
 use vicinal_sources::Error;
-use vicinal_sources::postgres::{Key, Page, Tenancy};
+use vicinal_sources::postgres::{Key, Page, Tenancy, Unreadable};
 
-/// A smaller batch may pass after one of these, or show the bad row.
-const HALVED_AT: [Code; 4] =
-    [Code::InvalidArgument, Code::OutOfRange, Code::ResourceExhausted, Code::DeadlineExceeded];
+/// A smaller batch may pass after one of these.
+const HALVED_AT: [Code; 3] = [Code::OutOfRange, Code::ResourceExhausted, Code::DeadlineExceeded];
 
 /// The rows of a write that brings recalled vectors, which the size of its page did not count.
 const RECALLED_ROWS: usize = 512;
@@ -109,6 +108,9 @@ impl Writer {
         let key =
             |place: &Place| page.keys[usize::try_from(place.row).expect("it is in memory")].clone();
         let mut batches = Vec::new();
+        for Unreadable { key, reason } in &page.unreadable {
+            done.flaws.push(self.bad_row(key.clone(), reason.clone())?);
+        }
         while let Some(chunk) = reader.next_chunk(self.size).map_err(Error::new)? {
             for row in chunk.bad {
                 done.flaws.push(self.bad_row(key(&row.place), row.reason)?);
@@ -144,13 +146,15 @@ impl Writer {
         while let Some(rows) = parts.pop() {
             match self.try_upsert(&rows, cause).await {
                 Ok(keys) => done.written.extend(keys),
-                Err(error) if HALVED_AT.contains(&error.code()) && rows.len() > 1 => {
+                Err(error)
+                    if (is_of_a_row(&error) || HALVED_AT.contains(&error.code()))
+                        && rows.len() > 1 =>
+                {
                     let all = places(&rows, |_| true);
                     parts.extend(all.rchunks(all.len().div_ceil(2)).map(|half| rows.take(half)));
                 }
                 Err(error)
-                    if error.code() == Code::InvalidArgument
-                        && !self.target.has_changed(&self.client).await? =>
+                    if is_of_a_row(&error) && !self.target.has_changed(&self.client).await? =>
                 {
                     let key = self.target.key(&rows, 0);
                     done.flaws.push(self.bad_row(key.clone(), error.to_string())?);
@@ -252,4 +256,10 @@ impl Writer {
             self.target.shard_key(),
         )
     }
+}
+
+/// Whether one row of a batch can be the cause.
+fn is_of_a_row(error: &vicinal_client::Error) -> bool {
+    error.code() == Code::InvalidArgument
+        || error.to_string().contains("does not pass your row rule")
 }

@@ -136,7 +136,6 @@ impl Service {
         }
         let bytes = call.record().facts.lock().bytes;
         let counted = self.backlog.enter(collection.id, bytes, cancel.cancel())?;
-        // Only now, since the collection may have got another owner during the wait for a model.
         let admitted = self.admit_table_sync(call, collection.id)?;
         let outcome = self.local.called_back(call, cancel, |done| {
             let done = move |outcome| {

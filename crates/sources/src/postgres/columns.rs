@@ -63,6 +63,8 @@ pub(super) enum Wire {
     Float64,
     Timestamp,
     Digits,
+    /// Text for a column of integers.
+    Numeral,
     Text,
     Json,
     /// Four bytes of length, and then big-endian numbers.
@@ -90,6 +92,13 @@ impl Column {
     pub fn pass_over(&mut self) {
         NULL.clone_into(&mut self.selected);
         self.note = None;
+    }
+
+    /// Makes bad values of its texts, unless they are integers as Postgres prints them.
+    pub fn demand_numerals(&mut self) {
+        if self.wire == Wire::Text {
+            self.wire = Wire::Numeral;
+        }
     }
 
     /// Whether statements read it.
@@ -246,6 +255,15 @@ fn vectors(row: &Row) -> Option<Declared> {
     Some(Declared { form, len, element, metric })
 }
 
+/// Two texts must not become one number.
+fn numeral(text: &str) -> Cell<'_> {
+    match text.parse::<i64>() {
+        Ok(number) if number.to_string() == text => Cell::Int(number),
+        _ if text.is_empty() => Cell::Null,
+        _ => Cell::Broken("the text would change as an integer; declare the column as a string, or convert it by --type".to_owned()),
+    }
+}
+
 impl Wire {
     /// Copies the numbers of a vector as little-endian ones.
     pub(super) fn swap(self, bytes: &[u8], out: &mut Vec<u8>) {
@@ -276,6 +294,7 @@ impl Wire {
                 micros => Cell::Timestamp(micros.checked_add(EPOCH_US)?),
             },
             Self::Digits => Cell::Digits(text()?),
+            Self::Numeral => numeral(str::from_utf8(bytes).ok()?),
             Self::Text => Cell::Text(text()?),
             Self::Json => Cell::Json(text()?),
             Self::Numbers(number) => Cell::Numbers(number, swapped),

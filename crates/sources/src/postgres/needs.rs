@@ -37,6 +37,13 @@ const MAY_PUBLISH: &str = "
     SELECT pg_has_role(relowner, 'USAGE') AND has_database_privilege(current_database(), 'CREATE')
     FROM pg_class WHERE oid = $1";
 
+/// Whether Postgres refuses to update the table, or a partition, for as long as it is published.
+pub(super) const BLOCKS_WRITES: &str = "
+    SELECT EXISTS (SELECT FROM tree JOIN pg_class c USING (oid) WHERE relkind = 'r' AND (c.oid = $1 OR relispartition) AND CASE relreplident
+        WHEN 'f' THEN EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v')
+        ELSE NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate
+            AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END) END)";
+
 /// Fails with all that is lacking. `publishing` makes the publication, if there is none yet.
 pub(super) fn check(relation: &Relation, publishing: Option<&str>) -> Result<()> {
     let Relation { session, name, .. } = relation;

@@ -1,6 +1,7 @@
 //! The statements by which a sync reads rows. Each is short, and has ended before its rows are used.
 //! So a slow copy holds up neither vacuum nor migrations.
 
+use super::columns::Column;
 use super::connection::Answer;
 use super::keys::{Key, Keys};
 use super::relation::Relation;
@@ -20,6 +21,9 @@ const PAGE_BYTES_MAX: usize = 8 << 20;
 
 /// The rows from which the types of a new collection are taken, unless they fill a page.
 const SAMPLE_ROWS: usize = 1_000;
+
+/// If so many rows in a row fail a statement, the fault is the statement's. It must not empty the collection.
+const UNREADABLE_MAX: usize = 50;
 
 /// Reads one table.
 pub struct Reads {
@@ -41,12 +45,23 @@ pub struct Page {
     pub keys: Vec<Key>,
     /// The keys that were asked for, and have none.
     pub absent: Vec<Key>,
+    /// Those of them at whose row a statement fails.
+    pub unreadable: Vec<Unreadable>,
     relation: Arc<Relation>,
     rows: Arc<[Row]>,
 }
 
+/// A row with a value at which the condition or a cast fails.
+pub struct Unreadable {
+    /// Its key.
+    pub key: Key,
+    /// What Postgres says.
+    pub reason: String,
+}
+
 #[derive(Default)]
 struct Fetched {
+    unreadable: Vec<Unreadable>,
     /// Only the first, if they have too many bytes.
     rows: Vec<Row>,
     count: usize,
@@ -104,7 +119,6 @@ impl Reads {
     /// # Errors
     /// Those of Postgres, and a passing one if the table has another shape by now.
     pub fn after(&mut self, cursor: &mut Cursor) -> Result<Option<Page>> {
-        let Relation { name, columns, condition, .. } = &*self.relation;
         let order = self.keys.list(|part, _| part.quoted.clone());
         let bounds = self.keys.list(|part, number| format!("(${number})[1]::{}", part.cast));
         let behind = if cursor.0.is_empty() {
@@ -112,23 +126,23 @@ impl Reads {
         } else {
             format!("WHERE ({order}) > ({bounds})")
         };
-        // Rows that fail the condition count too, so that no statement searches for long.
-        let passes = condition.as_deref().unwrap_or("true");
-        let values =
-            columns.iter().map(|column| format!("CASE WHEN {passes} THEN {} END", column.selected));
-        let query = format!(
-            "SELECT {}, {passes} IS TRUE, {} FROM {name} t {behind} ORDER BY {order} LIMIT {}",
-            Vec::from_iter(values).join(", "),
-            self.keys.list(|part, _| part.printed()),
-            self.page_rows
-        );
-        let flag = columns.len();
+        let tail = format!("{behind} ORDER BY {order} LIMIT {}", self.page_rows);
         let lists = Vec::from_iter(cursor.0.iter().map(|value| vec![value.clone()]));
-        let mut rows = self.checked(self.fetch(&query, &lists)?)?.rows;
+        let fetched = self.fetch(&self.select(&self.values(&self.relation.columns), &tail), &lists);
+        let has_failed = fetched.as_ref().is_err_and(is_of_a_value);
+        let fetched =
+            if has_failed { self.fetch(&self.select("true", &tail), &lists) } else { fetched };
+        let mut rows = self.checked(fetched?)?.rows;
+        let mut picked = None;
+        if has_failed {
+            let keys = self.page(rows.clone(), &[]).keys;
+            let mut left = &keys[..];
+            picked = Some(self.of_keys(&mut left)?);
+            rows.truncate(keys.len() - left.len());
+        }
         let Some(last) = rows.last() else { return Ok(None) };
         cursor.0 = self.parts(last).map(str::to_owned).collect();
-        rows.retain(|row| row.get(flag));
-        Ok(Some(self.page(rows, &[])))
+        Ok(picked.or_else(|| Some(self.page(rows, &[]))))
     }
 
     /// The rows of the first keys, which are taken out of the list.
@@ -136,13 +150,14 @@ impl Reads {
     /// # Errors
     /// The same.
     pub fn of_keys(&mut self, keys: &mut &[Key]) -> Result<Page> {
-        let values = self.relation.list(&vec![true; self.relation.columns.len()]);
+        let values = self.values(&self.relation.columns);
         loop {
             let (asked, rest) = keys.split_at(self.page_rows.min(keys.len()));
-            let fetched = self.checked(self.fetch_keys(&values, asked)?)?;
-            if fetched.rows.len() == fetched.count {
+            let Fetched { rows, count, unreadable, .. } =
+                self.checked(self.pick(&values, asked)?)?;
+            if rows.len() == count {
                 *keys = rest;
-                return Ok(self.page(fetched.rows, asked));
+                return Ok(Page { unreadable, ..self.page(rows, asked) });
             }
         }
     }
@@ -152,39 +167,62 @@ impl Reads {
     /// # Errors
     /// The same.
     pub fn lacking(&self, keys: &[Key]) -> Result<Page> {
-        let absent = match self.fetch_keys("true", keys) {
-            Ok(fetched) => {
-                self.check_shape(&fetched)?;
-                assert_eq!(fetched.rows.len(), fetched.count, "ids are short");
-                self.page(fetched.rows, keys).absent
-            }
-            Err(error) if !self.has_foreign_key(keys) => return Err(error.into()),
-            Err(_) if keys.len() == 1 => keys.to_vec(),
-            Err(_) => {
-                let (first, second) = keys.split_at(keys.len() / 2);
-                [self.lacking(first)?.absent, self.lacking(second)?.absent].concat()
-            }
-        };
-        Ok(self.page(Vec::new(), &absent))
+        let Fetched { rows, count, unreadable, .. } = self.pick(&self.values(&[]), keys)?;
+        assert_eq!(rows.len(), count, "ids are short");
+        Ok(Page { unreadable, ..self.page(Vec::new(), &self.page(rows, keys).absent) })
     }
 
-    /// Whether a part of some key is no value of its type.
-    fn has_foreign_key(&self, keys: &[Key]) -> bool {
-        /// The class of errors about values.
-        const DATA: &str = "22";
-        let tried = self.fetch(&self.asked(), &self.lists(keys));
-        tried.is_err_and(|error| error.code().is_some_and(|state| state.code().starts_with(DATA)))
-    }
-
-    fn fetch_keys(&self, values: &str, keys: &[Key]) -> Answer<Fetched> {
-        let query = format!(
-            "SELECT {values}, {} {} AND ({}) IN ({})",
-            self.keys.list(|part, _| part.printed()),
-            self.relation.rows_clause(),
+    /// Keys are halved to find those at which the statement fails.
+    fn pick(&self, values: &str, keys: &[Key]) -> Result<Fetched> {
+        let tail = format!(
+            "WHERE ({}) IN ({})",
             self.keys.list(|part, _| part.quoted.clone()),
             self.asked()
         );
-        self.fetch(&query, &self.lists(keys))
+        let error = match self.fetch(&self.select(values, &tail), &self.lists(keys)) {
+            Ok(fetched) => return self.check_shape(&fetched).map(|()| fetched),
+            Err(error) if is_of_a_value(&error) && !keys.is_empty() => Error::from(error),
+            Err(error) => return Err(error.into()),
+        };
+        if let [key] = keys {
+            let shape = self.fetch("SELECT", &[])?.shape;
+            // A collection may have an id that is no value of the key's type.
+            let is_foreign =
+                self.fetch(&self.asked(), &self.lists(keys)).as_ref().is_err_and(is_of_a_value);
+            let unreadable =
+                (!is_foreign).then(|| Unreadable { key: key.clone(), reason: error.message });
+            let fetched =
+                Fetched { unreadable: Vec::from_iter(unreadable), shape, ..Fetched::default() };
+            return self.check_shape(&fetched).map(|()| fetched);
+        }
+        let (first, second) = keys.split_at(keys.len() / 2);
+        let mut both = self.pick(values, first)?;
+        let second = self.pick(values, second)?;
+        both.count += second.count;
+        both.bytes += second.bytes;
+        if both.bytes <= PAGE_BYTES_MAX || both.rows.is_empty() {
+            both.rows.extend(second.rows);
+        }
+        both.unreadable.extend(second.unreadable);
+        if both.unreadable.len() >= keys.len().max(UNREADABLE_MAX) { Err(error) } else { Ok(both) }
+    }
+
+    /// The expressions of some columns, and then whether the row passes. As a filter, the condition could
+    /// make a statement search for long, or fail it at a row that was not asked for.
+    fn values(&self, columns: &[Column]) -> String {
+        let passes = self.relation.condition.as_deref().unwrap_or("true");
+        let values = columns
+            .iter()
+            .map(|column| format!("CASE WHEN {passes} THEN {} END, ", column.selected));
+        format!("{}{passes} IS TRUE", String::from_iter(values))
+    }
+
+    fn select(&self, values: &str, tail: &str) -> String {
+        format!(
+            "SELECT {values}, {} FROM {} t {tail}",
+            self.keys.list(|part, _| part.printed()),
+            self.relation.name
+        )
     }
 
     /// The query for the keys in [`lists`](Self::lists).
@@ -241,10 +279,22 @@ impl Reads {
         (row.len() - self.keys.parts.len()..row.len()).map(|at| row.get(at))
     }
 
-    fn page(&self, rows: Vec<Row>, asked: &[Key]) -> Page {
+    fn page(&self, mut rows: Vec<Row>, asked: &[Key]) -> Page {
+        rows.retain(|row| row.get(row.len() - self.keys.parts.len() - 1));
         let keys = Vec::from_iter(rows.iter().map(|row| self.keys.key(self.parts(row))));
         let found: HashSet<_> = keys.iter().take(asked.len()).collect();
         let absent = asked.iter().filter(|key| !found.contains(key)).cloned().collect();
-        Page { keys, absent, relation: Arc::clone(&self.relation), rows: rows.into() }
+        Page {
+            keys,
+            absent,
+            unreadable: Vec::new(),
+            relation: Arc::clone(&self.relation),
+            rows: rows.into(),
+        }
     }
+}
+
+/// Whether it is of the class of errors about values.
+fn is_of_a_value(error: &tokio_postgres::Error) -> bool {
+    error.code().is_some_and(|state| state.code().starts_with("22"))
 }

@@ -61,13 +61,15 @@ pub struct Relation {
     primary: Vec<i16>,
     /// The place of the column that has the ids.
     ids: Option<usize>,
+    /// The statement that would let the role read all rows.
+    lacking: Option<String>,
 }
 
 impl Relation {
     /// Finds a table. It reads none of its rows yet.
     ///
     /// # Errors
-    /// If there is none, or the role may not read all its rows.
+    /// If there is none.
     pub fn open(session: Arc<Postgres>, wanted: Wanted<'_>) -> Result<Self> {
         let typed = wanted.table;
         let Some(found) = session.all(NAMED, &[text(&typed)])?.into_iter().next() else {
@@ -83,11 +85,6 @@ impl Relation {
         };
         let table: u32 = found.get("oid");
         let name: String = found.get("name");
-        if let Some(grant) = found.get::<_, Option<&str>>("lacking") {
-            return Err(Error::new(format!(
-                "the role cannot read all rows of {name}; have an admin run: {grant}"
-            )));
-        }
         // The shape comes first, so that a change in between shows later.
         let shape = session.transaction(async |client| shape::shape(client, table).await)?;
         let mut columns = columns::read(&session, table)?;
@@ -107,7 +104,20 @@ impl Relation {
             condition: wanted.condition.map(|condition| format!("({condition}\n)")),
             primary,
             ids: None,
+            lacking: found.get("lacking"),
         })
+    }
+
+    /// Checks that the role may read all its rows.
+    ///
+    /// # Errors
+    /// With the statement that allows it.
+    pub fn check_readable(&self) -> Result<()> {
+        let Some(grant) = &self.lacking else { return Ok(()) };
+        Err(Error::new(format!(
+            "the role cannot read all rows of {}; have an admin run: {grant}",
+            self.name
+        )))
     }
 
     /// The place of the column that a name means. Letter case counts only in doubt.
@@ -152,6 +162,7 @@ impl Relation {
     /// # Errors
     /// If the role may not read a column, with the statement that grants it.
     pub fn prepare(&mut self) -> Result<()> {
+        self.check_readable()?;
         let denied = self.columns.iter().filter(|column| column.is_read() && !column.is_readable);
         let denied =
             Vec::from_iter(denied.map(|column| escape_identifier(&column.name))).join(", ");

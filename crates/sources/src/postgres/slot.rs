@@ -5,6 +5,7 @@ use super::connection::{Parameter, Postgres, oid, text};
 use super::keys::Keys;
 use super::needs;
 use super::relation::Relation;
+use super::shape::TREE;
 use super::stream::{Replication, Stream};
 use crate::error::{Error, Result};
 use crate::pages::wait;
@@ -58,6 +59,8 @@ pub struct Feed {
     keys: Keys,
     /// Without one, it peeks by SQL.
     stream: Option<Stream>,
+    /// The end of the last peek. A slot beyond it was advanced by somebody else.
+    peeked: u64,
 }
 
 /// Whether a test has planted this bug, to see that it is caught.
@@ -84,6 +87,21 @@ impl Slot {
             self.session.run(&format!("SET LOCAL lock_timeout = '3s'; {statements}"))?;
         }
         Ok(self.publication(relation)?.unwrap_or_default())
+    }
+
+    /// Drops the publication if, after a migration, it makes the application's updates fail. Says whether it did.
+    pub fn withdraw_if_harmful(&self, relation: &Relation) -> Result<bool> {
+        let blocks = self
+            .session
+            .holds(&format!("{TREE}{}", needs::BLOCKS_WRITES), &[oid(&relation.oid)])?;
+        if !blocks || self.publication(relation)?.is_none() {
+            return Ok(false);
+        }
+        let statement = format!("DROP PUBLICATION IF EXISTS {};", escape_identifier(&self.name));
+        self.session.run(&statement).map(|()| true).map_err(|error| {
+            let message = format!("our publication makes the updates and deletes of {} fail, since it has no fitting replica identity, and {error}; have an admin run: {statement}", relation.name);
+            Error { message, ..error }
+        })
     }
 
     /// It differs once the publication was changed, and so may have missed rows.
@@ -157,6 +175,7 @@ impl Slot {
             |replication: Replication| replication.start(&self.name, Decoder::new(keys.clone()));
         Ok(Feed {
             slot: self.clone(),
+            peeked: self.position()?.unwrap_or_default(),
             keys: keys.clone(),
             stream: replication.map(start).transpose()?,
         })
@@ -184,6 +203,7 @@ impl Feed {
             Some(stream) => stream.take()?,
             None => self.peek()?,
         };
+        self.peeked = self.peeked.max(changes.end);
         let transactions = Vec::from(std::mem::take(&mut changes.transactions));
         if !transactions.is_empty() && !is_planted("early-select") {
             self.slot.wait_until(SHOWN, (&transactions, Type::INT8_ARRAY))?;
@@ -210,6 +230,7 @@ impl Feed {
         let last = PgLsn::from(end);
         session.transaction(async |client| {
             let mut changes = Changes::default();
+            changes.has_unlisted = position > self.peeked;
             let mut left = MESSAGES_MAX;
             if position < end {
                 let values =

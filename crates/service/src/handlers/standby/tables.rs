@@ -14,7 +14,8 @@ use vicinal_types::{Cancel, CollectionId, Error, Result};
 const STATE_BYTES_MAX: usize = 256 << 10;
 
 impl Service {
-    /// Refuses the write of a former owner. Keep the result until the write has its outcome.
+    /// Refuses the write of a former owner. Call it after any wait for a model, in which the owner may
+    /// change. Keep the result until the write has its outcome.
     pub(in crate::handlers) fn admit_table_sync(
         &self,
         call: &Call,
