@@ -10,12 +10,22 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import chdir, contextmanager
-from urllib.request import Request, urlopen
 from pathlib import Path
+from urllib.request import Request, urlopen
 
 import psycopg
 from mocks import Model
-from systems import PROGRAM, Postgres, Process, free_port, pooler, postgres, serving, started, vicinal
+from systems import (
+    PROGRAM,
+    Postgres,
+    Process,
+    free_port,
+    pooler,
+    postgres,
+    serving,
+    started,
+    vicinal,
+)
 
 HTTP = f"127.0.0.1:{free_port()}"
 

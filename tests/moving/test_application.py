@@ -3,6 +3,7 @@
 import os
 import random
 import threading
+import time
 import zlib
 from concurrent.futures import ThreadPoolExecutor
 
@@ -108,7 +109,8 @@ def application(url, draw, has_ended, done):
 @pytest.mark.parametrize("release", [13, 18])
 @pytest.mark.parametrize("seed", SEEDS)
 def test_two_syncs_beside_an_application(server, model, release, seed):
-    draw, has_ended, done = random.Random(f"{release} {seed}"), threading.Event(), []
+    draw, has_ended = random.Random(f"{release} {seed}"), threading.Event()
+    done: list[str] = []
     with systems.postgres(release) as sql, ThreadPoolExecutor() as threads:
         sql("""CREATE TABLE docs (id int PRIMARY KEY, body text, n int, extra int);
             INSERT INTO docs SELECT n, 'text ' || n, n FROM generate_series(1, 300) n""")
@@ -120,7 +122,8 @@ def test_two_syncs_beside_an_application(server, model, release, seed):
                 for step in range(1, 13):
                     model.is_down, model.delay_s = draw.random() < 0.3, draw.choice([0, 0.5])
                     model.held = draw.choice([None, f"text {1001 + len(done)}"])
-                    until(lambda step=step: running.done() or len(done) > 40 * step)
+                    while not running.done() and len(done) < 40 * step:
+                        time.sleep(0.05)
                     if party := draw.choice([first, second, first, second, server, None, None]):
                         party.until(lambda: True)
                         party.kill()

@@ -70,7 +70,9 @@ impl Writer {
     /// update then takes away.
     pub async fn upsert(&self, all: &Rows, chosen: &[u32]) -> Result<()> {
         for chosen in chosen.chunks(WRITE_ROWS_MAX) {
-            let (ids, vectors, scalars) = all.take(chosen).into_parts();
+            // A clone shares the vectors.
+            let rows = if chosen.len() == all.len() { all.clone() } else { all.take(chosen) };
+            let (ids, vectors, scalars) = rows.into_parts();
             let add = |rows: Rows, (name, values)| rows.column(name, values);
             let (mut rows, mut gaps) = (scalars.into_iter().fold(Rows::new(ids), add), Vec::new());
             for (name, mut vectors) in vectors {

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use vicinal_client::{Client, Scroll};
+use vicinal_files::ChunkSize;
 use vicinal_sources::Error;
 use vicinal_sources::postgres::{Cursor, Key, Page, Reads};
 use vicinal_terminal::flags::session_text;
@@ -79,7 +80,8 @@ impl Copy {
         let flaws = Arc::new(Flaws::new(&job.saved, named_max, Arc::clone(&job.report)));
         let fillings = fillings(job, &target, &flaws).await?;
         let size = match fillings.len() == target.embedded.len() {
-            true => CHUNK,
+            // A page is one write.
+            true => ChunkSize { bytes: 2 * CHUNK.bytes, ..CHUNK },
             false => import::chunk_size(None, &layout, &Options::default()).map_err(Error::new)?,
         };
         let writer = Arc::new(Writer {

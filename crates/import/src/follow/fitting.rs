@@ -60,7 +60,7 @@ pub(super) async fn fit(
         Some(target) => altering::declare(job, &mut relation, target, owner).await?,
         None => Vec::new(),
     };
-    let mut reads = Reads::new(relation, keys);
+    let mut reads = Reads::new(relation, keys)?;
     let read = flags.options().map_err(Error::new)?;
     let source =
         Source::of_database(&reads.relation.name.clone(), reads.sample()?.open(), read.clone());

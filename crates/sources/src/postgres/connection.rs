@@ -5,11 +5,11 @@ use super::dialing::{self, Dialed};
 use crate::address::Address;
 use crate::error::{Error, Result};
 use crate::pages::wait;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, Row};
+use tokio_postgres::{Client, Row, Statement};
 
 /// Values print alike whatever the role's settings are.
 pub(super) const SPELLING: [&str; 5] = [
@@ -42,6 +42,8 @@ pub(super) type Answer<T> = std::result::Result<T, tokio_postgres::Error>;
 /// A session.
 pub struct Postgres {
     pub(super) dialed: Dialed,
+    /// Set only on a direct connection.
+    pub(super) shape: OnceLock<Statement>,
     /// Whether all statements belong to one transaction.
     has_snapshot: AtomicBool,
 }
@@ -61,7 +63,7 @@ impl Postgres {
     /// If the server cannot be reached, or refuses us.
     pub fn connect(address: &Address) -> Result<Arc<Self>> {
         let dialed = wait(dialing::session(address))?;
-        Ok(Arc::new(Self { dialed, has_snapshot: AtomicBool::new(false) }))
+        Ok(Arc::new(Self { dialed, shape: OnceLock::new(), has_snapshot: AtomicBool::new(false) }))
     }
 
     /// The parts of the URL that were passed over.

@@ -6,18 +6,22 @@ use super::connection::Answer;
 use super::keys::{Key, Keys};
 use super::relation::Relation;
 use super::rows::{Record, opener, raw};
-use super::shape::shape;
+use super::shape::{prepare, shape};
 use crate::error::{Error, Result};
-use crate::pages::{FIRST_ROWS, next_rows};
+use crate::pages::{FIRST_ROWS, RUNTIME};
 use futures_util::TryStreamExt as _;
 use std::collections::HashSet;
 use std::sync::Arc;
 use tokio_postgres::types::Type;
-use tokio_postgres::{Client, Row};
+use tokio_postgres::{Client, Row, RowStream};
 use vicinal_files::Opener;
+use vicinal_types::limits::FETCH_ROWS_MAX;
 
-/// Pages aim at half of this. A larger one is read again in parts, unless it is one row.
-const PAGE_BYTES_MAX: usize = 8 << 20;
+/// What a page aims at.
+const PAGE_BYTES: usize = 4 << 20;
+
+/// A larger page is read again in parts, unless it is one row.
+const PAGE_BYTES_MAX: usize = 2 * PAGE_BYTES;
 
 /// The rows from which the types of a new collection are taken, unless they fill a page.
 const SAMPLE_ROWS: usize = 1_000;
@@ -76,7 +80,9 @@ impl Page {
         opener(Arc::clone(&self.relation), None, move |_| {
             let rows = Arc::clone(&rows);
             let mut places = 0..rows.len();
-            Box::new(move || Ok(places.next().map(|at| Record::Sent(rows[at].clone()))))
+            Box::new(move || {
+                Ok(places.next().map(|at| Record::OfPage { rows: Arc::clone(&rows), at }))
+            })
         })
     }
 
@@ -92,8 +98,12 @@ impl Page {
 
 impl Reads {
     /// The relation must be prepared.
-    pub fn new(relation: Relation, keys: Keys) -> Self {
-        Self { relation: Arc::new(relation), keys, page_rows: FIRST_ROWS }
+    ///
+    /// # Errors
+    /// Those of the connection.
+    pub fn new(relation: Relation, keys: Keys) -> Result<Self> {
+        prepare(&relation.session)?;
+        Ok(Self { relation: Arc::new(relation), keys, page_rows: FIRST_ROWS })
     }
 
     /// The first rows.
@@ -247,24 +257,18 @@ impl Reads {
     fn fetch(&self, query: &str, lists: &[Vec<String>]) -> Answer<Fetched> {
         self.relation.session.transaction(async |client: &Client| {
             let values = lists.iter().map(|list| (list, Type::TEXT_ARRAY));
-            let mut rows = std::pin::pin!(client.query_typed_raw(query, values).await?);
-            let mut fetched = Fetched::default();
-            while let Some(row) = rows.try_next().await? {
-                fetched.count += 1;
-                fetched.bytes += row.raw_size_bytes() + size_of::<Row>() + 24 * row.len();
-                fetched
-                    .rows
-                    .extend((fetched.count == 1 || fetched.bytes <= PAGE_BYTES_MAX).then_some(row));
-            }
+            let rows = client.query_typed_raw(query, values).await?;
+            let mut fetched = RUNTIME.spawn(receive(rows)).await.expect("it does not panic")?;
             // The statement's lock still keeps migrations away, so this is the shape that it has seen.
-            fetched.shape = shape(client, self.relation.oid).await?;
+            fetched.shape = shape(&self.relation.session, self.relation.oid).await?;
             Ok(fetched)
         })
     }
 
     /// Also sizes the next statement. It grows slowly, since later rows may be larger.
     fn checked(&mut self, fetched: Fetched) -> Result<Fetched> {
-        let fitting = next_rows(fetched.count.max(1), fetched.bytes);
+        let fitting =
+            (fetched.count.max(1) * PAGE_BYTES / fetched.bytes.max(1)).clamp(1, FETCH_ROWS_MAX);
         self.page_rows = fitting.min(4 * self.page_rows);
         self.check_shape(&fetched).map(|()| fetched)
     }
@@ -297,4 +301,16 @@ impl Reads {
 /// Whether it is of the class of errors about values.
 fn is_of_a_value(error: &tokio_postgres::Error) -> bool {
     error.code().is_some_and(|state| state.code().starts_with("22"))
+}
+
+/// Run it on the connection's thread, which would otherwise wake ours for every few rows.
+async fn receive(rows: RowStream) -> Answer<Fetched> {
+    let mut rows = std::pin::pin!(rows);
+    let mut fetched = Fetched::default();
+    while let Some(row) = rows.try_next().await? {
+        fetched.count += 1;
+        fetched.bytes += row.raw_size_bytes() + size_of::<Row>() + 24 * row.len();
+        fetched.rows.extend((fetched.count == 1 || fetched.bytes <= PAGE_BYTES_MAX).then_some(row));
+    }
+    Ok(fetched)
 }

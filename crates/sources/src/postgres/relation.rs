@@ -86,7 +86,7 @@ impl Relation {
         let table: u32 = found.get("oid");
         let name: String = found.get("name");
         // The shape comes first, so that a change in between shows later.
-        let shape = session.transaction(async |client| shape::shape(client, table).await)?;
+        let shape = session.transaction(async |_| shape::shape(&session, table).await)?;
         let mut columns = columns::read(&session, table)?;
         let primary = session.all(PRIMARY_KEY, &[oid(&table)])?.pop();
         let primary: Vec<i16> = primary.map(|row| row.get(0)).unwrap_or_default();
@@ -203,7 +203,7 @@ impl Relation {
     /// # Errors
     /// Those of the connection.
     pub fn has_changed(&self) -> Result<bool> {
-        Ok(self.session.transaction(async |client| shape::shape(client, self.oid).await)?
+        Ok(self.session.transaction(async |_| shape::shape(&self.session, self.oid).await)?
             != self.shape)
     }
 

@@ -10,6 +10,7 @@ use vicinal_files::{Cell, FileError, Header, Opener, Table};
 /// The values of a row in their binary forms.
 pub(super) enum Record {
     Sent(Row),
+    OfPage { rows: Arc<[Row]>, at: usize },
     Spooled(Vec<Option<Vec<u8>>>),
 }
 
@@ -65,6 +66,7 @@ impl Record {
     fn get(&self, field: usize) -> Option<&[u8]> {
         match self {
             Self::Sent(row) => raw(row, field),
+            Self::OfPage { rows, at } => raw(&rows[*at], field),
             Self::Spooled(values) => values[field].as_deref(),
         }
     }

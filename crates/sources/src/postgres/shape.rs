@@ -2,7 +2,7 @@
 
 use super::connection::{Answer, Postgres, oid};
 use crate::error::Result;
-use tokio_postgres::Client;
+use crate::pages::wait;
 use tokio_postgres::types::Type;
 
 /// The table with the oid `$1`, and all beneath it.
@@ -48,8 +48,23 @@ pub struct Fact {
     pub comes_quietly: bool,
 }
 
-pub(super) async fn shape(client: &Client, table: u32) -> Answer<String> {
-    Ok(client.query_typed_one(&format!("{TREE}{SHAPE}"), &[oid(&table)]).await?.get(0))
+/// Call it within a transaction.
+pub(super) async fn shape(session: &Postgres, table: u32) -> Answer<String> {
+    let row = match session.shape.get() {
+        Some(prepared) => session.client().query_one(prepared, &[&table]).await,
+        None => session.client().query_typed_one(&format!("{TREE}{SHAPE}"), &[oid(&table)]).await,
+    };
+    Ok(row?.get(0))
+}
+
+/// Planning takes most of its time. So it is prepared, if no other client will have the connection.
+pub(super) fn prepare(session: &Postgres) -> Result<()> {
+    if !session.is_pooled()? {
+        let prepared =
+            wait(session.client().prepare_typed(&format!("{TREE}{SHAPE}"), &[Type::OID]))?;
+        session.shape.get_or_init(|| prepared);
+    }
+    Ok(())
 }
 
 pub(super) fn facts(session: &Postgres, table: u32, columns: &[i16]) -> Result<Vec<Fact>> {

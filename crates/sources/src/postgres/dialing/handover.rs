@@ -9,13 +9,16 @@ use bytes::Bytes;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, BufReader, ReadBuf};
 use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::NoTlsStream;
 use tokio_postgres::{Client, Config, Connection, NoTls};
 
 /// `AuthenticationOk` and `ReadyForQuery`.
 const GREETING: &[u8] = b"R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I";
+
+/// The library itself reads 8 KiB at a time.
+const READ_BYTES: usize = 128 << 10;
 
 pub(super) struct SignedIn {
     stream: Stream,
@@ -25,7 +28,8 @@ pub(super) struct SignedIn {
 
 pub(super) async fn adopt(link: Link) -> Result<(Client, Connection<SignedIn, NoTlsStream>)> {
     let unread = [GREETING, &link.unread].concat().into();
-    let stream = SignedIn { stream: link.stream, unread, is_greeted: false };
+    let reader = Box::pin(BufReader::with_capacity(READ_BYTES, link.stream.reader));
+    let stream = SignedIn { stream: Stream { reader, ..link.stream }, unread, is_greeted: false };
     Ok(Config::new().user("unsent").ssl_mode(SslMode::Disable).connect_raw(stream, NoTls).await?)
 }
 
