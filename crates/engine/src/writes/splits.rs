@@ -53,6 +53,8 @@ impl CollectionHandle {
         let done: Done<WriteOutcome> =
             Box::new(move |outcome: Result<WriteOutcome>| done(outcome.map_err(Error::in_doubt)));
         let then = move |ended: Result<()>| {
+            // Its other parts may have waited in vain already, and would do so once more.
+            let ended = ended.and_then(|()| self.engine.check_reaches_majority());
             // It keeps its columns, since some parts may be applied and a column dropped since.
             let live = ended.and_then(|()| self.live()).map(|live| live.declared_as(&cut.live));
             match live.and_then(|live| self.proposal(Arc::new(live), &write, cut.request)) {

@@ -182,6 +182,32 @@ fn a_node_that_is_cut_off_does_not_keep_a_write_for_the_end_of_a_split() {
 }
 
 #[test]
+fn a_node_that_is_cut_off_does_not_begin_a_write_again_after_a_split() {
+    for node in 1..=3 {
+        let run = Run::filled(2);
+        let engine = run.engine(node);
+        run.declare_shards(4);
+        let (sender, outcomes) = mpsc::channel();
+        let mut sent = 0;
+        while let Some(collection) =
+            engine.collection("", NAME).ok().filter(|it| it.shard_count == 2)
+        {
+            let sender = sender.clone();
+            collection.write(
+                Write::Upsert(rows(&range(0..20), 0)),
+                None,
+                Box::new(move |outcome| drop(sender.send(outcome))),
+            );
+            sent += 1;
+            run.pass(1);
+        }
+        run.cut_off(node);
+        run.pass(REFUSAL_MAX);
+        assert_eq!(outcomes.try_iter().count(), sent, "node {node}");
+    }
+}
+
+#[test]
 fn a_snapshot_without_a_majority_fails_as_soon_for_many_shards_as_for_one() {
     let waited = |shards| {
         let run = Run::joined_first(|spec| spec.shards = shards);
