@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures how long writes wait when the catalogue's leader is cut off in a split. It takes about
-# seven minutes, and fails if a write waits more than 5 s.
+# five minutes, and fails if a write waits more than 5 s.
 #
 #   benches/cut-off.sh PROGRAM [--tries 40] [--seed 1]
 #

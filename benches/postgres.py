@@ -92,8 +92,6 @@ def copy(sql: Postgres, _server: Process, _model: Model) -> None:
         "`COPY … TO STDOUT`": [*psql, "COPY docs TO STDOUT"],
         "`COPY … TO STDOUT`, binary": [*psql, "COPY docs TO STDOUT (FORMAT binary)"],
     }
-    if before := os.environ.get("BEFORE"):
-        ways["`sync --once` of BEFORE"] = [before, *f"{sync} --once --overwrite --state before.json".split()]
     runs: dict[str, list[tuple[float, int]]] = {name: [] for name in ways}
     for name in [*ways] * 3:
         runs[name].append(measured(ways[name]))
@@ -104,6 +102,29 @@ def copy(sql: Postgres, _server: Process, _model: Model) -> None:
     for name, three in runs.items():
         row(name, f"{sorted(three)[1][0]:,.0f} rows/s, {max(of[1] for of in three)} MiB")
     vicinal(f"{sync} --remove")
+
+
+def pairs(sql: Postgres, _server: Process, _model: Model) -> None:
+    """The first copy beside that of BEFORE. They take turns in going first, after one run that warms Postgres."""
+    programs = {"now": PROGRAM, "before": os.environ["BEFORE"]}
+    sync = f"sync --from {sql.url} --table docs -c docs"
+
+    def rate(name: str) -> float:
+        sql("CHECKPOINT")
+        os.sync()
+        rows_per_s, _ = measured([programs[name], *f"{sync} --once".split()])
+        vicinal(f"{sync} --remove")
+        Path("docs.sync.json").unlink(missing_ok=True)
+        vicinal("drop -c docs --erase --yes")
+        return rows_per_s
+
+    rate("now")
+    ratios = []
+    for turn in range(int(os.environ.get("PAIRS", "15"))):
+        rates = {name: rate(name) for name in sorted(programs, reverse=turn % 2 == 0)}
+        ratios.append(rates["now"] / rates["before"])
+    spread = f"{min(ratios):.2f} to {max(ratios):.2f}"
+    row(f"`sync --once` ÷ that of BEFORE, the median of {len(ratios)}", f"{statistics.median(ratios):.2f} ({spread})")
 
 
 def log(sql: Postgres, _server: Process, _model: Model) -> None:
@@ -240,7 +261,7 @@ def main() -> None:
         sql("""CREATE TABLE other (n int); CREATE TABLE texts (id int PRIMARY KEY, body text);
             INSERT INTO texts SELECT n, n || repeat(' word', 600) FROM generate_series(1, 9000) n""")
         sql("VACUUM ANALYZE")
-        parts = {"copy": copy, "log": log, "migration": migration, "pooler": pooled, "outage": outage, "lag": lag}
+        parts = {"copy": copy, "pairs": pairs, "log": log, "migration": migration, "pooler": pooled, "outage": outage, "lag": lag}
         for part in sys.argv[1:]:
             parts[part](sql, server, model)
 

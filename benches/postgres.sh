@@ -3,8 +3,9 @@
 # nothing else meanwhile.
 #
 #   benches/postgres.sh [copy] [log] [migration] [pooler] [outage] [lag]
+#   BEFORE=PROGRAM benches/postgres.sh pairs
 #
-# ROWS, RATE and KILLS change the load. BEFORE names another build, whose first copy is timed too.
+# ROWS, RATE, KILLS and PAIRS change the load. `pairs` times the first copy beside that of another build.
 # Postgres comes as for tests/moving/check.sh.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
