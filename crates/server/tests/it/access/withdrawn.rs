@@ -183,13 +183,13 @@ async fn ask(it: &Guarded, key: &str, door: &Door, request: &Value) -> Seen {
     }
 }
 
-/// Makes every call, and returns what is wrong.
-async fn findings(it: &Guarded, key: &str, calls: &[Call]) -> Vec<String> {
+/// Makes every call, and returns what is wrong. `denied` names the lists of those that the key may not make.
+async fn findings(it: &Guarded, key: &str, denied: &[&str], calls: &[Call]) -> Vec<String> {
     let table = table();
     let is_in = |list: &str, name: &str| table[list].as_array().unwrap().contains(&json!(name));
     let mut findings = Vec::new();
     for Call { name, door } in calls {
-        let is_denied = is_in("denied", name);
+        let is_denied = denied.iter().any(|list| is_in(list, name));
         let requests = table["requests"][name].as_array().cloned();
         let Some(requests) = requests.or(is_denied.then(|| vec![json!({})])) else {
             findings.push(format!("{name} is not in withdrawn.json"));
@@ -234,9 +234,13 @@ async fn check(between: &str) {
     }
     let calls = calls(&admin).await;
     let rule = Grant { rows: Some("team = 'red'".into()), ..on(Right::Read, "*") };
-    let mut found = findings(&it, &it.key("ruled", &[rule]).await, &calls).await;
+    let mut found =
+        findings(&it, &it.key("ruled", &[rule]).await, &["denied", "denied under a rule"], &calls)
+            .await;
     run_steps(&admin, "withdraw from all").await;
-    found.extend(findings(&it, &it.key("plain", &[on(Right::Read, "*")]).await, &calls).await);
+    found.extend(
+        findings(&it, &it.key("plain", &[on(Right::Read, "*")]).await, &["denied"], &calls).await,
+    );
     assert!(found.is_empty(), "{}", found.join("\n"));
 
     let past = admin.ask("c/changes", json!({ "ago_ms": 3_600_000 })).await.text();
