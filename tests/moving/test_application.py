@@ -49,7 +49,8 @@ def test_an_import_through_a_pooler_leaves_nothing_and_a_new_sync_is_refused(sql
 @pytest.mark.parametrize("command", ["sync --once --from", "import"])
 def test_no_lock_waits_for_the_model(sql, model, command):
     sql("""CREATE TABLE docs (id int PRIMARY KEY, body text, n int, filler text);
-        INSERT INTO docs SELECT n, 'text ' || n, n, repeat('x', 6000) FROM generate_series(1, 3000) n""")
+        INSERT INTO docs SELECT n, 'text ' || n % 100, n, repeat('x', 6000) FROM generate_series(1, 6000) n""")
+    # Each batch has this text, and the rest of the rows overfills the sockets.
     model.held = "text 1"
     with started(f"{command} {sql.url} --table docs -c docs --embed mini --embed-from body") as process:
         process.until(lambda: model.is_holding)
