@@ -122,11 +122,12 @@ async fn restore(
             continue;
         }
         output::line(format_args!(
-            "{}restored `{}`: {}, {}",
+            "{}restored `{}`: {}, {}{}",
             if of.was_there { "already " } else { "" },
             shown(&of.database, &of.collection),
             plural(of.rows, "row"),
-            output::bytes(of.bytes)
+            output::bytes(of.bytes),
+            if of.was_there { " at that time; it keeps all changes since" } else { "" }
         ))?;
     }
     if let Some(it) = access {

@@ -100,6 +100,7 @@ impl Service {
         if wanted.everything {
             call.require_right(Right::Admin, Object::Everything)?;
         }
+        let mut warnings = Vec::new();
         if wanted.snapshot == LATEST {
             let may_see = |stored: &ManifestCollection| call.may(object(stored));
             let found = self.snapshots.resolve_latest(wanted, &may_see).await;
@@ -107,11 +108,11 @@ impl Service {
                 // There may be one that the caller has no right to.
                 call.require(Object::Everything)?;
             }
-            found?;
+            warnings = found?;
         }
         call.note("snapshot", &wanted.snapshot);
         let manifest = self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?;
-        let warnings = wanted.warnings(&manifest);
+        warnings.extend(wanted.warnings(&manifest));
         if wanted.collection.is_none() {
             manifest.gaps().iter().try_for_each(|gap| call.require(gap_object(gap)))?;
         }

@@ -15,7 +15,7 @@ const CHOICES_SHOWN_MAX: usize = 6;
 impl Snapshots {
     /// Gives a restore the id of the newest snapshot that has its collection, and that collection's
     /// full name. Only collections that the caller `may_see` count. A restore without a collection
-    /// gets the newest snapshot of all databases.
+    /// gets the newest snapshot of all databases, and a warning for each collection that has a later one.
     ///
     /// # Errors
     /// `NotFound` if there is none, `Invalid` with the choices if it is in doubt.
@@ -23,7 +23,7 @@ impl Snapshots {
         &'a self,
         wanted: &'a mut Restore,
         may_see: &'a (dyn Fn(&ManifestCollection) -> bool + Sync),
-    ) -> Work<'a, ()> {
+    ) -> Work<'a, Vec<String>> {
         Box::pin(async move {
             let listed = self.list(&wanted.store).await?;
             let mut all = Vec::from_iter(listed.iter().filter_map(Listed::manifest));
@@ -32,7 +32,7 @@ impl Snapshots {
                 let newest = self.newest_whole(&all)?.ok_or_else(|| none_of("all databases"))?;
                 check_nothing_lost(newest, &all)?;
                 wanted.snapshot = undoubted(newest, &listed)?;
-                return Ok(());
+                return Ok(passed_over(newest, &all, may_see));
             };
             all.reverse();
             let mut meant = Vec::from_iter(namesakes(&all).into_values());
@@ -51,7 +51,7 @@ impl Snapshots {
             };
             wanted.snapshot = undoubted(newest.manifest, &listed)?;
             wanted.collection = Some(full_name(newest.stored));
-            Ok(())
+            Ok(Vec::new())
         })
     }
 
@@ -107,6 +107,28 @@ impl Snapshots {
         }
         Ok(Some(found))
     }
+}
+
+/// Names the collections of which somebody has taken a snapshot after the one of all databases.
+fn passed_over(
+    whole: &Manifest,
+    ascending: &[&Manifest],
+    may_see: &dyn Fn(&ManifestCollection) -> bool,
+) -> Vec<String> {
+    let mut newest = BTreeMap::new();
+    for later in
+        ascending.iter().filter(|it| it.created_us > whole.created_us && it.whole.is_none())
+    {
+        for stored in later.collections.iter().filter(|stored| may_see(stored)) {
+            let name = full_name(stored);
+            let warning = format!(
+                "`{name}` has the later snapshot {}, with {} rows, which is not restored; to get those, restore it by that id",
+                later.id, stored.collection.rows
+            );
+            newest.insert(name, warning);
+        }
+    }
+    newest.into_values().collect()
 }
 
 /// Refuses a snapshot of all databases whose cluster has given a lost collection's name to another.

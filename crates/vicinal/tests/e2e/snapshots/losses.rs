@@ -195,3 +195,18 @@ fn the_doctor_tells_of_backups_in_the_data_directory_92() {
     let server = Setup::new(desk.directory.path()).with("SNAPSHOTS__EVERY_S", 3_600).start();
     await_finding(&server, "backups_beside_data");
 }
+
+#[test]
+fn latest_names_the_later_snapshots_of_single_collections_and_what_it_leaves_92() {
+    let desk = Desk::new();
+    let old = desk.setup("old").start();
+    load(&old, desk.directory.path());
+    say(&old, "snapshot create");
+    say(&old, "delete -c tickets --filter n<100");
+    let later = text(&json(&old, &["snapshot", "create", "-c", "tickets"])[0], "snapshot");
+    old.kill();
+    let new = desk.setup("new").start();
+    let warning = format!("`default/tickets` has the later snapshot {later}, with 200 rows");
+    check_says(&new, "snapshot restore latest", &warning);
+    check_says(&new, "snapshot restore latest", "it keeps all changes since");
+}
