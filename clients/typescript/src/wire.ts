@@ -2898,6 +2898,8 @@ export type vicinal_v1_DescribeStandbyResponse = {
   isSupported?: boolean | undefined;
   /** Dropped collections in which rows were erased before. Their feeds can no longer tell of that. */
   lastErasures?: Array<vicinal_v1_LastErasure> | undefined;
+  /** One for each collection that the caller may read. A sync passes them on to the standby. */
+  lineages?: Array<vicinal_v1_Lineage> | undefined;
   /** Empty if the server never was a standby. */
   roles?: Array<vicinal_v1_StandbyRole> | undefined;
 };
@@ -3843,6 +3845,12 @@ export type vicinal_v1_LevelWork = {
   misses?: string | undefined;
   /** The time spent waiting for it, in microseconds. */
   timeUs?: string | undefined;
+};
+
+/** Collections with the same mark come from one collection, by clones, restores or copies. An erasure in one of them names the others. */
+export type vicinal_v1_Lineage = {
+  collectionId?: number | undefined;
+  mark?: string | undefined;
 };
 
 export type vicinal_v1_ListAliasesRequest = {
@@ -5438,6 +5446,8 @@ export type vicinal_v1_StandbyCopy = {
   hasCaughtUp?: boolean | undefined;
   /** It has every write before this time. */
   inStepUs?: string | undefined;
+  /** The mark of the original's `Lineage`. 0 if it is not known. */
+  lineage?: string | undefined;
   /** The original, as `database/name`. Empty if it was dropped. */
   name?: string | undefined;
   /** Whether an erasure of the primary is not done in it. */

@@ -177,6 +177,14 @@ impl Collection {
         Ok(Self { client: self.client.with_traceparent(traceparent)?, ..self })
     }
 
+    /// The id of the cluster that has it.
+    ///
+    /// # Errors
+    /// Those of [`Client::cluster_id`].
+    pub async fn cluster_id(&self) -> Result<String> {
+        self.client.cluster_id().await
+    }
+
     pub(crate) fn client(&self) -> &Client {
         &self.client
     }

@@ -41,7 +41,7 @@ impl<'a> Past<'a> {
         if (rows > 0 || copies.is_some_and(|of| of.pending))
             && self.room_bytes != Some(0)
             && !self.is_off().await
-            && let Some(advice) = way_back::by_positions(target, positions)
+            && let Some(advice) = way_back::by_positions(target, self.collection, positions).await
         {
             let doubt =
                 if self.room_bytes.is_some() { "if the past has room for it, " } else { "" };

@@ -1,6 +1,7 @@
 //! `vicinal undo`.
 
 use crate::confirmation::{confirmed, is_attended};
+use clap::builder::NonEmptyStringValueParser;
 use serde_json::json;
 use vicinal_client::proto::{Position, UndoResponse};
 use vicinal_client::{Collection, Moment, Undo, Value, embedding};
@@ -35,6 +36,10 @@ pub struct Args {
     #[arg(long, group = "writes", value_name = "SHARD:INDEX,…", value_delimiter = ',', value_parser = parse_position)]
     write: Vec<Position>,
 
+    /// Refuse unless the id of the server's cluster begins like this. At another site, the same positions are other writes.
+    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
+    cluster: Option<String>,
+
     /// Take back all writes of the last 20min, 2h or 1d, or after a time. Without a zone it is UTC.
     #[arg(long, group = "writes", value_name = "TIME", value_parser = parse_moment)]
     since: Option<Moment>,
@@ -62,6 +67,9 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
         let collection = args.target.connect().await?;
+        if let Some(expected) = &args.cluster {
+            check_cluster(&collection, expected).await?;
+        }
         let filter = args.filter.filter()?;
         let key = args.key.ask(&collection).await?.map(|tenant| tenant.key);
         let request = |since: Option<Moment>| {
@@ -93,11 +101,22 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             ));
         }
         if !args.json && done.restored + done.removed > 0 {
-            let advice = way_back::short(&args.target, &done.positions, done.began_us);
+            let advice =
+                way_back::short(&args.target, &collection, &done.positions, done.began_us).await;
             advice.into_iter().for_each(output::note);
         }
         Ok(())
     })
+}
+
+async fn check_cluster(collection: &Collection, expected: &str) -> Result<(), Failure> {
+    let id = collection.cluster_id().await?;
+    if id.starts_with(&expected.to_ascii_lowercase()) {
+        return Ok(());
+    }
+    Err(Failure::new(format!(
+        "this server belongs to cluster {id}, and the write was made in cluster {expected}, as before a fail-over; find it here by `vicinal history`, or undo --since a time"
+    )))
 }
 
 /// Turns a span into a time, and says so. By a second run, the span may have moved past the slip, and

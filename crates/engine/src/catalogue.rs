@@ -32,8 +32,9 @@ pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use shards::{Member, Moments, Shards};
 pub(crate) use state::{
     Birth, CatalogueCommand, CatalogueOutcome, ClusterCommand, Copies, CopiesChange,
-    DatabaseCommand, Duty, ERASURES, Entry, ErasureCommand, FIRST_NODE, Keeper, Origins, Place,
-    Rename, RenewalStep, ReplicaEntry, Restored, STANDBY, ShardChange, SplitStep, State,
+    DatabaseCommand, Duty, ERASURES, Entry, ErasedFamily, ErasureCommand, FIRST_NODE, Keeper,
+    Origins, Place, Rename, RenewalStep, ReplicaEntry, Restored, STANDBY, ShardChange, SplitStep,
+    State,
 };
 pub use state::{
     ErasedDrop, ErasureNote, Following, NotesChange, Secrets, Standby, StandbyCopy,

@@ -74,9 +74,14 @@ pub(super) async fn mend(sites: &Sites, route: &Route, gap: Gap) -> Result<Optio
 /// `--check`: prints a line for each collection, and for each other difference.
 pub(super) async fn check(sites: &Sites, has_access: bool) -> Result<(), Failure> {
     let [primary, standby] = sites.catalogues().await?;
+    let primary_sight = Sight::of(&sites.primary.client).await?;
+    let standby_sight = Sight::of(&sites.standby.client).await?;
     let mut count = 0;
     for place in primary.collections.keys() {
-        let mut finding = Err("the standby lacks it".to_owned());
+        let mut finding = Err(match standby_sight.has_all(&place.database, &place.name) {
+            true => "the standby lacks it".to_owned(),
+            false => "not compared, since the standby's key may not read it".to_owned(),
+        });
         if standby.collections.contains_key(place) {
             let start = sites
                 .primary
@@ -103,7 +108,9 @@ pub(super) async fn check(sites: &Sites, has_access: bool) -> Result<(), Failure
         output::line(format_args!("{alias}: on the standby it is no alias of {target}"))?;
     }
     for place in standby.collections.keys().filter(|at| !primary.collections.contains_key(at)) {
-        output::line(format_args!("{place}: only on the standby"))?;
+        if primary_sight.has_all(&place.database, &place.name) {
+            output::line(format_args!("{place}: only on the standby"))?;
+        }
     }
     let mut others = compare_access(sites, has_access).await?;
     others.extend(compare_notes(sites, &primary, &standby).await?);
@@ -112,7 +119,7 @@ pub(super) async fn check(sites: &Sites, has_access: bool) -> Result<(), Failure
         output::line(difference)?;
     }
     let database = sites.database.as_deref().unwrap_or("*");
-    if !Sight::of(&sites.primary.client).await?.has_all(database, "*") {
+    if !primary_sight.has_all(database, "*") {
         output::note("not compared: the collections that the primary's key may not read");
     }
     let places = if count == 1 { "place" } else { "places" };

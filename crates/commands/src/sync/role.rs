@@ -103,6 +103,7 @@ fn progress_of(known: &Known) -> StandbyProgress {
         copy.in_step_us = own.in_step_us.cast_signed();
         copy.has_caught_up = own.is_whole;
         copy.owes_erasure = own.owes_erasure;
+        copy.lineage = own.lineage;
     }
     progress.missing.extend(known.missing.iter().cloned());
     let mut failures =
@@ -125,6 +126,7 @@ fn adopt(known: &mut Known, progress: StandbyProgress) {
             is_whole: copy.has_caught_up,
             gap: Gap::Unknown,
             owes_erasure: copy.owes_erasure,
+            lineage: copy.lineage,
         };
         known.copies.insert(copy.source_id, own);
     }

@@ -80,6 +80,9 @@ pub(super) struct Copied {
     /// Whether an erasure of the primary is not done in it.
     #[serde(skip)]
     pub(super) owes_erasure: bool,
+    /// The mark that its original shares with its clones, or 0 while that is not known.
+    #[serde(skip)]
+    pub(super) lineage: u64,
 }
 
 impl Known {

@@ -90,6 +90,7 @@ pub(super) async fn run(
                 survey.standby = standby;
                 state.known().list(&primary, listed_us);
                 let outcome = survey.round(&primary).await;
+                let outcome = outcome.and(survey.learn_lineages().await);
                 let outcome = outcome.and(beside.follow(sites, &primary).await);
                 let outcome = outcome.and(survey.erase_dropped().await);
                 survey.note(None, outcome.err())?;
@@ -136,6 +137,21 @@ impl Survey<'_> {
         {
             if primary.collections.keys().all(|place| place.database != *name) {
                 self.sites.standby.client.create_database(name).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// By them an erasure on the standby names the copies of the primary's clones.
+    async fn learn_lineages(&self) -> Result<(), Failure> {
+        let lacks = |copy: &Copied| copy.name.is_some() && copy.lineage == 0;
+        if self.options.has_role && self.state.known().copies.values().any(lacks) {
+            for lineage in self.sites.primary.client.standby().await?.lineages {
+                let mut known = self.state.known();
+                known
+                    .copies
+                    .entry(lineage.collection_id)
+                    .and_modify(|of| of.lineage = lineage.mark);
             }
         }
         Ok(())
@@ -354,6 +370,7 @@ impl Survey<'_> {
             is_whole: false,
             gap: Gap::Unknown,
             owes_erasure: false,
+            lineage: 0,
         };
         self.state.known().copies.insert(id, copy);
         self.state.known().missing.remove(&place.to_string());

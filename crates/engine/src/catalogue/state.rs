@@ -4,6 +4,7 @@
 
 mod aliases;
 mod columns;
+mod copied;
 mod copies;
 mod databases;
 mod erasures;
@@ -25,7 +26,7 @@ mod table_syncs;
 
 pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
 pub(crate) use databases::DatabaseCommand;
-pub(crate) use erasures::{ERASURES, ErasureCommand, Origins};
+pub(crate) use erasures::{ERASURES, ErasedFamily, ErasureCommand, Origins};
 pub use erasures::{ErasedDrop, ErasureNote};
 pub use nodes::Secrets;
 pub(crate) use nodes::{ClusterCommand, ShardChange};
@@ -49,6 +50,7 @@ use super::schemas::texts::TextChange;
 use super::schemas::{ColumnDrops, declared_schema};
 use crate::peers::Roster;
 use crate::request::notes::CatalogueNotes;
+use copied::Copied;
 use erasures::Erasures;
 use places::Places;
 use serde::{Deserialize, Serialize};
@@ -274,6 +276,8 @@ pub(crate) struct Entry {
     /// The data that the collection was restored from, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) restored: Option<Restored>,
+    #[serde(default, skip_serializing_if = "Copied::is_unset")]
+    pub(crate) copied: Copied,
     #[serde(default, skip_serializing_if = "CatalogueNotes::is_unset")]
     pub(crate) notes: CatalogueNotes,
     /// Its shards.
@@ -525,6 +529,7 @@ impl State {
             next_column: 0,
             dropped: Vec::new(),
             restored: None,
+            copied: Copied::default(),
             notes: CatalogueNotes::default(),
             places,
             later: Later::new(),

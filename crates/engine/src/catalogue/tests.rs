@@ -52,6 +52,7 @@ const COMMANDS: &[&str] = &[
     r#"{"rename":{"database":"default","name":"docs","new_database":"second","new_name":"old"}}"#,
     r#"{"reserve_ids":{"count":1000}}"#,
     r#"{"erasure":{"begun":{"live":3,"scope":{"rows":[9]},"dropped":[{"id":2,"name_check":7}]}}}"#,
+    r#"{"erasure":{"begun":{"live":null,"scope":{},"dropped":[],"families":[{"family":2,"name_check":7}]}}}"#,
     r#"{"erasure":{"restored":{"family":3,"staged":"0a"}}}"#,
     r#"{"standby":{"database":"","micros":1,"step":{"demote":{"token":9,"successor_id":"ab"}}}}"#,
     r#"{"standby":{"database":"","micros":1,"step":{"hand_over":{"token":9}}}}"#,

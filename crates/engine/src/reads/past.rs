@@ -1,6 +1,7 @@
 //! What all readers of the past share: moments, their refusals, and filters without indexes.
 
 use crate::engine::Engine;
+use crate::handle::CollectionHandle;
 use std::time::Duration;
 use vicinal_segment::{CompiledFilter, Source};
 use vicinal_shard::Moment;
@@ -39,6 +40,23 @@ impl Engine {
             )));
         }
         self.check_history().map(|()| Moment { micros, now_micros })
+    }
+}
+
+impl CollectionHandle {
+    /// A moment to go back to. The copy on a standby has none before it was whole.
+    pub(crate) fn moment(&self, micros: u64) -> Result<Moment> {
+        let moment = self.engine.moment(micros)?;
+        let whole_micros = self.live()?.entry.copied.whole_micros;
+        if micros < whole_micros {
+            return Err(Error::invalid(format!(
+                "a sync has copied `{}` to this server, so its past goes back only to {}; for earlier rows, ask the other site or restore a snapshot",
+                self.spec.name,
+                time_text(whole_micros)
+            ))
+            .reaching_back_to(whole_micros));
+        }
+        Ok(moment)
     }
 }
 

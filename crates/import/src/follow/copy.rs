@@ -16,8 +16,7 @@ use vicinal_client::{Client, Scroll};
 use vicinal_files::ChunkSize;
 use vicinal_sources::Error;
 use vicinal_sources::postgres::{Cursor, Key, Page, Reads};
-use vicinal_terminal::flags::session_text;
-use vicinal_terminal::output;
+use vicinal_terminal::{output, way_back};
 
 /// The pages that are written at once. No two of them share a row.
 const IN_FLIGHT: usize = 4;
@@ -151,9 +150,10 @@ impl Copy {
         writer.fillings.iter().for_each(|filling| filling.add_unlisted());
         if ours > 0 && !writer.is_check && self.reads.after(&mut Cursor::default())?.is_none() {
             writer.remember("true".into()).await?;
-            let write = session_text(&collection.delete_where("true").await?.positions);
+            let positions = collection.delete_where("true").await?.positions;
+            let flags = way_back::write_flags(collection, &positions).await;
             output::note(format_args!(
-                "the table is empty, so all {ours} rows are deleted; to take it back: vicinal undo -c {} --write {write}",
+                "the table is empty, so all {ours} rows are deleted; to take it back: vicinal undo -c {} {flags}",
                 collection.name()
             ));
             self.deleted += usize::try_from(ours).map_err(Error::new)?;

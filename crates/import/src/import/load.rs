@@ -59,7 +59,9 @@ pub(super) async fn load_undoably(
     client.record_writes();
     let loaded = load(client, name, source, options).await;
     let positions = client.take_recorded_writes();
-    let advice = before.and_then(|before| way_back::short(target, &positions, before.time_us));
+    let Some(before) = before else { return loaded };
+    let advice =
+        way_back::short(target, &client.collection(name), &positions, before.time_us).await;
     let Some(advice) = advice else { return loaded };
     let loaded = loaded.map_err(|failure| Failure::new(format!("{failure}; {advice}")))?;
     if loaded.rows + loaded.replaced + loaded.updated + loaded.pending > 0 {

@@ -32,6 +32,7 @@ pub(crate) fn standby_progress_in(
         in_step_micros: copy.in_step_us.unsigned_abs(),
         has_caught_up: copy.has_caught_up,
         owes_erasure: copy.owes_erasure,
+        lineage: copy.lineage,
     };
     let copies = copies.into_iter().map(copy_in).collect();
     Ok(StandbyProgress { copies, missing, failures, listed_micros: listed_us.unsigned_abs() })
@@ -52,6 +53,7 @@ pub(crate) fn standby_out(database: String, role: Standby, now_micros: u64) -> v
         in_step_us: micros_out(copy.in_step_micros),
         has_caught_up: copy.has_caught_up,
         owes_erasure: copy.owes_erasure,
+        lineage: copy.lineage,
     };
     let copies = copies.into_iter().map(copy_out).collect();
     let listed_us = micros_out(listed_micros);

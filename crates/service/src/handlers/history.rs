@@ -276,6 +276,7 @@ impl Service {
             Vec::new()
         });
         let database = if erasure.database.is_empty() { "default" } else { &erasure.database };
+        answer.warnings.extend(self.warn_of_other_site(database).filter(|_| erasure.only_dropped));
         let is_kin = |of: &SnapshotCollection| {
             of.family.is_some_and(|it| families.contains(&it))
                 || of.descent().marks.iter().any(|mark| marks.contains(mark))

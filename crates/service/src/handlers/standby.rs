@@ -47,6 +47,15 @@ impl Service {
         if is_followed && call.rpc().manages() { self.admit_change(call, "") } else { Ok(()) }
     }
 
+    /// A server that has taken over does not know the drops that the other site made before, and no sync erases them.
+    pub(super) fn warn_of_other_site(&self, database: &str) -> Option<String> {
+        let mut roles = self.local.engine.roles();
+        let role = roles.remove(database).or_else(|| roles.remove(""))?;
+        (!role.is_standby() && role.following.is_some()).then(|| {
+            "this server has taken over from another site, which may keep earlier drops of this name; erase them there too".to_owned()
+        })
+    }
+
     pub(crate) async fn describe_standby(
         &self,
         call: &Call,
@@ -63,12 +72,18 @@ impl Service {
         let last_erasures = engine.erasures_before_drops().into_iter().map(|(id, micros)| {
             v1::LastErasure { collection_id: id.0, time_us: convert::micros_out(micros) }
         });
+        let lineages = engine.lineages().into_iter().filter_map(|(id, mark)| {
+            let of = engine.numbered(id)?;
+            let may_read = call.may(Object::Collection(&of.database, &of.spec.name));
+            may_read.then_some(v1::Lineage { collection_id: id.0, mark })
+        });
         let is_admin = call.has(Right::Admin, Object::Everything);
         self.local.fits(v1::DescribeStandbyResponse {
             roles: roles.into_iter().map(|(name, role)| self.role_out(call, name, role)).collect(),
             is_supported: engine.has_roles(),
             erased_collections: engine.erased_drops().into_iter().map(erased_out).collect(),
             last_erasures: last_erasures.collect(),
+            lineages: lineages.collect(),
             access_version: if is_admin { engine.access_version() } else { 0 },
         })
     }

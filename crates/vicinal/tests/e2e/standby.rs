@@ -1,5 +1,6 @@
 //! `vicinal changes`, and `vicinal sync` between two servers.
 
+mod afterwards;
 mod following;
 mod naming;
 mod role;

@@ -55,7 +55,7 @@ impl CollectionHandle {
     /// `Unavailable` if a shard has no replica that is up to date.
     pub fn clone_as(&self, name: &str, at_micros: Option<u64>, cancel: &Cancel) -> Result<Cloned> {
         let engine = &self.engine;
-        let at = at_micros.map(|micros| engine.moment(micros)).transpose()?;
+        let at = at_micros.map(|micros| self.moment(micros)).transpose()?;
         engine.check_free(&self.database, name)?;
         let (leases, staged) = self.across_splits(|shards| {
             let leases = engine.leases();

@@ -7,7 +7,9 @@ use super::asking::{PAUSE_MAX, first_answers};
 use super::asks::{Ask, Erasing};
 use super::drops::{Drops, KeptDrop};
 use crate::admin::snapshot::Kin;
-use crate::catalogue::{CatalogueCommand, ErasedDrop, ErasureCommand, Names, database_name};
+use crate::catalogue::{
+    CatalogueCommand, ErasedDrop, ErasedFamily, ErasureCommand, Names, database_name,
+};
 use crate::cluster::names_of;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
@@ -71,6 +73,12 @@ pub struct Erased {
     pub is_noted: bool,
 }
 
+impl Erasure {
+    fn full_name(&self) -> String {
+        format!("{}/{}", database_name(&self.database), self.name)
+    }
+}
+
 impl Engine {
     /// Removes the rows that were deleted, replaced or expired before the call, the dropped columns and the drops.
     ///
@@ -116,24 +124,34 @@ impl Engine {
             only: only.clone(),
             stores_names: own.is_some() && self.options().history.stores_erased_ids,
         };
-        let cluster = self.identity().cluster_id;
-        let kin = self.catalogue().read(|state| Kin::new(cluster, &families, state));
+        let kin = self.kin_of(erasure, &families, own.is_some());
         let clones = copies(&kin, &names, &others, erasing.live);
         let handle = live.map(|live| self.handle_of(live));
         // It would keep the files that are about to be replaced.
         drop(names);
-        let done = self.erase_everywhere(handle.as_ref(), erasing, name, families, cancel);
+        let done = self.erase_everywhere(handle.as_ref(), erasing, erasure, families, cancel);
         let done = done.map_err(Error::in_doubt)?;
         let snapshotting = self.snapshotting(&kin, cancel);
         let drops = drops.len() as u64;
         Ok(Erased { drops, spared, clones, marks: kin.marks, snapshotting, ..done })
     }
 
+    /// Without a live collection, the drops that an earlier run has erased count too.
+    fn kin_of(&self, erasure: &Erasure, families: &[CollectionId], is_live: bool) -> Kin {
+        self.catalogue().read(|state| {
+            let mut all = families.to_vec();
+            if !is_live {
+                all.extend(state.erasures.families_of(&erasure.full_name()));
+            }
+            Kin::new(self.identity().cluster_id, &all, state)
+        })
+    }
+
     fn erase_everywhere(
         &self,
         handle: Option<&CollectionHandle>,
         erasing: Erasing,
-        name: &str,
+        erasure: &Erasure,
         families: Vec<CollectionId>,
         cancel: &Cancel,
     ) -> Result<Erased> {
@@ -142,9 +160,16 @@ impl Engine {
             handle.delete_expired(erasing.key.as_ref(), cancel)?;
         }
         // It comes first, since a repeat after a failure may no longer find the drops.
-        let dropped = erasing.dropped().map(|id| ErasedDrop::new(id, name)).collect();
-        let is_noted =
-            self.note_erasure(ErasureCommand::Begun { live, scope: erasing.scope(), dropped })?;
+        let dropped = erasing.dropped().map(|id| ErasedDrop::new(id, &erasure.name)).collect();
+        let of_drops =
+            families.iter().zip(&erasing.collections).filter(|(_, id)| Some(**id) != live);
+        let full_name = erasure.full_name();
+        let is_noted = self.note_erasure(ErasureCommand::Begun {
+            live,
+            scope: erasing.scope(),
+            dropped,
+            families: of_drops.map(|(family, _)| ErasedFamily::new(*family, &full_name)).collect(),
+        })?;
         let segments = self.erase_disks(handle, erasing, cancel)?;
         let objects = self.erase_objects(&families, cancel)?;
         self.on_every_node::<bool>(&Ask::EraseCaches, cancel)?;

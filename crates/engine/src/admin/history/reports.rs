@@ -87,6 +87,7 @@ impl CollectionHandle {
             answers = ask(Some(&times.into_iter().rev().take(WRITES_MAX).collect()))?;
         }
         let (mut history, mut writes) = (History::default(), BTreeMap::<u64, PastWrite>::new());
+        history.earliest_micros = live.entry.copied.whole_micros;
         for (Replica { group, .. }, (figures, notes)) in answers {
             history.earliest_micros = history.earliest_micros.max(figures.earliest_micros);
             history.bytes += figures.bytes;

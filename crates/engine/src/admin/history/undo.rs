@@ -152,7 +152,7 @@ impl CollectionHandle {
             }
             Slip::Writes(positions) => positions,
             Slip::Since(micros) => {
-                let since = self.engine.moment(*micros)?;
+                let since = self.moment(*micros)?;
                 return Ok(places.iter().map(|of| (of.group, Writes::Since(since))).collect());
             }
         };

@@ -5,9 +5,10 @@
 //! source's stamp. Earlier releases left out the second, and the stamp then stands for it.
 
 use super::SnapshotCollection;
-use crate::catalogue::{Origins, Restored, State};
+use crate::catalogue::{Entry, Origins, Restored, State};
+use crate::engine::Engine;
 use crate::reads::feed_cursor::FeedCursor;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use vicinal_types::CollectionId;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -26,7 +27,7 @@ pub struct Descent {
     pub marks: Vec<String>,
 }
 
-/// The collections that are linked with some families by any number of clones and restores.
+/// The collections that are linked with some families by any number of clones, restores and copies of a sync.
 pub(crate) struct Kin {
     cluster: [u8; 16],
     /// As in a [`Descent`].
@@ -38,6 +39,9 @@ impl Kin {
         let mut marks = BTreeSet::from_iter(families.iter().map(|of| family_mark(cluster, *of)));
         let mut links = Vec::from_iter(state.collections().filter_map(|(id, entry)| {
             Some([ancestor(entry.restored.as_ref()?)?, family_mark(cluster, entry.family(id))])
+        }));
+        links.extend(state.collections().filter_map(|(id, entry)| {
+            Some([copied_from(entry)?, family_mark(cluster, entry.family(id))])
         }));
         links.extend(state.erasures.origins.iter().filter_map(|origins| {
             Some([ancestor_in(&origins.staged)?, family_mark(cluster, origins.family)])
@@ -54,6 +58,34 @@ impl Kin {
 
     pub(crate) fn has(&self, family: CollectionId) -> bool {
         self.marks.contains(&family_mark(self.cluster, family))
+    }
+}
+
+impl Engine {
+    /// For each collection, the mark that it shares with its clones, and with what was restored or
+    /// copied from the same collection. A standby links its copies by it.
+    pub fn lineages(&self) -> BTreeMap<CollectionId, u64> {
+        let cluster = self.identity().cluster_id;
+        self.catalogue().read(|state| {
+            let mut sources = BTreeMap::new();
+            for origins in state.erasures.origins.iter().rev() {
+                sources.extend(ancestor_in(&origins.staged).map(|mark| (origins.family, mark)));
+            }
+            for (id, entry) in state.collections() {
+                let restored = entry.restored.as_ref().and_then(ancestor);
+                match copied_from(entry).or(restored) {
+                    Some(mark) => sources.insert(entry.family(id), mark),
+                    // A tenant that was restored into it does not part it from its own snapshots.
+                    None => sources.remove(&id),
+                };
+            }
+            let lineage = |family| {
+                let mark = sources.get(&family).cloned();
+                let mark = mark.unwrap_or_else(|| family_mark(cluster, family));
+                u64::from_str_radix(&mark, 16).expect("a mark has 16 hex digits")
+            };
+            state.collections().map(|(id, entry)| (id, lineage(entry.family(id)))).collect()
+        })
     }
 }
 
@@ -78,7 +110,7 @@ impl SnapshotCollection {
 
     /// Links it with a family that gets some of its rows.
     pub(super) fn origins_of(&self, family: CollectionId) -> Origins {
-        Origins { family, staged: "0".repeat(MARK_CHARS) + &self.descent().marks[0] }
+        Origins::new(family, &self.descent().marks[0])
     }
 
     /// Stands for exactly this state. It leaves out the field that earlier releases do not read.
@@ -91,6 +123,10 @@ impl SnapshotCollection {
 /// The mark that a restored collection shares with its source. A clone has its family instead.
 pub(super) fn ancestor(restored: &Restored) -> Option<String> {
     ancestor_in(&restored.staged)
+}
+
+fn copied_from(entry: &Entry) -> Option<String> {
+    (entry.copied.lineage != 0).then(|| format!("{:016x}", entry.copied.lineage))
 }
 
 fn ancestor_in(staged: &str) -> Option<String> {

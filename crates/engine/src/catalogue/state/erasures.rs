@@ -17,7 +17,13 @@ const ENTRIES_MAX: usize = 4_096;
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ErasureCommand {
     /// Rows of a collection that exists are erased, and all of some dropped collections.
-    Begun { live: Option<CollectionId>, scope: ErasureScope, dropped: Vec<ErasedDrop> },
+    Begun {
+        live: Option<CollectionId>,
+        scope: ErasureScope,
+        dropped: Vec<ErasedDrop>,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        families: Vec<ErasedFamily>,
+    },
     /// A tenant of a snapshot is written into a collection.
     Restored(Origins),
 }
@@ -42,7 +48,15 @@ pub struct ErasedDrop {
     pub name_check: u16,
 }
 
-/// A family that has had rows of a snapshot.
+/// The family of an erased drop, so that a repeated erasure names the same clones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ErasedFamily {
+    family: CollectionId,
+    /// Stands for the drop's database and name.
+    name_check: u32,
+}
+
+/// A family that has had rows of a snapshot, or of a primary.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Origins {
     pub(crate) family: CollectionId,
@@ -60,6 +74,22 @@ pub(crate) struct Erasures {
     pub(crate) dropped: VecDeque<ErasedDrop>,
     /// Those that the entries of collections do not tell.
     pub(crate) origins: VecDeque<Origins>,
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    families: VecDeque<ErasedFamily>,
+}
+
+impl Origins {
+    /// Links a family with a mark of 16 hex digits.
+    pub(crate) fn new(family: CollectionId, mark: &str) -> Self {
+        Self { family, staged: "0".repeat(mark.len()) + mark }
+    }
+}
+
+impl ErasedFamily {
+    pub(crate) fn new(family: CollectionId, full_name: &str) -> Self {
+        let [a, b, c, d, ..] = xxh3_64(full_name.as_bytes()).to_le_bytes();
+        Self { family, name_check: u32::from_le_bytes([a, b, c, d]) }
+    }
 }
 
 impl ErasedDrop {
@@ -72,6 +102,13 @@ impl ErasedDrop {
 impl Erasures {
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// The families of the erased drops of `DATABASE/NAME`.
+    pub(crate) fn families_of(&self, full_name: &str) -> Vec<CollectionId> {
+        let named =
+            self.families.iter().filter(|of| **of == ErasedFamily::new(of.family, full_name));
+        named.map(|of| of.family).collect()
     }
 
     /// Those of a collection after a time. One of all rows stands for those that are forgotten.
@@ -106,11 +143,12 @@ impl State {
     pub(super) fn note_erasure(&mut self, command: ErasureCommand) -> CatalogueOutcome {
         let Self { erasures, collections, applied_micros, .. } = self;
         match command {
-            ErasureCommand::Begun { live, scope, dropped } => {
+            ErasureCommand::Begun { live, scope, dropped, families } => {
                 if let Some(collection) = live {
                     erasures.add(collection, scope, *applied_micros);
                 }
                 dropped.into_iter().for_each(|drop| remember(&mut erasures.dropped, drop));
+                families.into_iter().for_each(|family| remember(&mut erasures.families, family));
                 let gone = erasures.forgotten.keys().filter(|id| !collections.contains_key(id));
                 for id in Vec::from_iter(gone.rev().skip(ENTRIES_MAX).copied()) {
                     erasures.forgotten.remove(&id);
@@ -134,6 +172,16 @@ impl State {
         let restored = self.collections[&id].restored.as_ref().filter(|of| of.family.is_none());
         if let Some(restored) = restored.filter(|_| self.level_in_force() >= ERASURES.level) {
             let origins = Origins { family: id, staged: restored.staged.clone() };
+            remember(&mut self.erasures.origins, origins);
+        }
+        self.note_lineage_of(id);
+    }
+
+    /// Keeps the lineage of a copy whose entry is about to lose it.
+    pub(super) fn note_lineage_of(&mut self, id: CollectionId) {
+        let entry = &self.collections[&id];
+        if entry.copied.lineage != 0 {
+            let origins = Origins::new(entry.family(id), &format!("{:016x}", entry.copied.lineage));
             remember(&mut self.erasures.origins, origins);
         }
     }

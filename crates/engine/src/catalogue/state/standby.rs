@@ -8,6 +8,7 @@ use super::{CatalogueOutcome, State};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use vicinal_shard::command::NeededLevel;
+use vicinal_shard::document;
 use vicinal_types::{CollectionId, Error, Reason, Result};
 
 pub(crate) const STANDBY: NeededLevel = NeededLevel { level: 18, feature: "standbys with a role" };
@@ -106,6 +107,9 @@ pub struct StandbyCopy {
     pub has_caught_up: bool,
     /// Whether an erasure of the primary is not done in it.
     pub owes_erasure: bool,
+    /// The [lineage](crate::Engine::lineages) of its original, or 0.
+    #[serde(default, skip_serializing_if = "document::is_zero")]
+    pub lineage: u64,
 }
 
 /// The role of one database, or of all.
@@ -124,7 +128,10 @@ pub struct Standby {
     pub reports: u64,
     /// Set once it is a primary.
     pub promoted_micros: Option<u64>,
-    /// Collections from this number on were made after that.
+    /// Collections from this number on were made after its demotion.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) first_copied: Option<CollectionId>,
+    /// Collections from this number on were made after its promotion.
     pub first_own: Option<CollectionId>,
     /// The cluster for which a switch-over has demoted it.
     pub successor_id: Option<String>,
@@ -334,6 +341,9 @@ impl State {
         if !role.is_standby() {
             role.first_own.get_or_insert(CollectionId(self.next_collection));
         }
+        if role.was_demoted {
+            role.first_copied.get_or_insert(CollectionId(self.next_collection));
+        }
         let others = self.roles.all.iter().filter(|(name, _)| **name != database);
         let size = |role| serde_json::to_vec(role).expect("a role is JSON").len();
         let bytes = size(&role) + others.map(|(name, role)| name.len() + size(role)).sum::<usize>();
@@ -342,6 +352,7 @@ impl State {
                 "the state of the standby would take {bytes} bytes, the limit is {BYTES_MAX}"
             )));
         }
+        self.note_copies(&role, micros);
         if database.is_empty() {
             self.roles.all.clear();
         }

@@ -41,10 +41,11 @@ async fn generate(golden: &Path) {
     let ids = json!({ "ints": { "values": [2] } });
     call(&server, "History/Erase", json!({ "collection": "docs", "ids": ids })).await;
     server.create("gone").await;
+    call(&server, "History/CloneCollection", json!({ "collection": "gone", "into": "twin" })).await;
     call(&server, "Collections/DropCollection", json!({ "collection": "gone" })).await;
     call(&server, "History/Erase", json!({ "collection": "gone" })).await;
     let cursor = web.ok("docs/changes", json!({})).await["cursor"].clone();
-    let copied = json!({ "sourceId": 5, "collectionId": 1, "name": "default/docs", "cursor": "c", "inStepUs": 7, "hasCaughtUp": true });
+    let copied = json!({ "sourceId": 5, "collectionId": 1, "name": "default/docs", "cursor": "c", "inStepUs": 7, "hasCaughtUp": true, "lineage": 4 });
     let progress = json!({ "copies": [copied], "listedUs": 8 });
     let role =
         json!({ "token": 9, "sourceId": "ab", "source": "primary:7878", "progress": progress });
@@ -76,6 +77,7 @@ async fn what_level_18_stores_opens_whole() {
         json!(["primary:7878", true, "7"])
     );
     assert_eq!(described["erasedCollections"][0]["collectionId"], 2);
+    assert_eq!(described["lineages"][0], json!({ "collectionId": 1, "mark": "4" }));
     let table = call(&server, "Standby/DescribeTableSync", json!({ "collection": "docs" })).await;
     assert_eq!(json!([table["state"], table["reports"]]), json!(["of a table", "1"]));
 
@@ -98,4 +100,9 @@ async fn what_level_18_stores_opens_whole() {
     );
     call(&server, "Standby/Promote", json!({ "token": 9 })).await;
     assert_eq!(call(&server, "History/Undo", undo).await["restored"], "1");
+    let early = json!({ "collection": "docs", "sinceUs": "1000000000000000" }).to_string();
+    let refusal = web.send("POST /vicinal.v1.History/Undo", early).await.text();
+    assert!(refusal.contains("a sync has copied"), "{refusal}");
+    let again = json!({ "collection": "gone", "dropped": true });
+    assert_eq!(call(&server, "History/Erase", again).await["clones"], json!(["default/twin"]));
 }

@@ -14,7 +14,7 @@ impl Pair {
         pair
     }
 
-    fn swapped(self) -> Self {
+    pub(super) fn swapped(self) -> Self {
         Self { primary: self.standby, standby: self.primary, ..self }
     }
 
