@@ -5,7 +5,7 @@ import signal
 from pathlib import Path
 
 import pytest
-from systems import exported, is_equal, pooler, started, until, vicinal
+from systems import exported, is_equal, pooler, serving, started, until, vicinal
 from xxhash import xxh3_64_hexdigest
 
 
@@ -80,3 +80,32 @@ def test_without_a_stream_a_sync_polls_and_says_why(sql, line):
             said = vicinal(f"{line.replace(sql.url, url)} --once")
             assert reason in said and "polls" in said and "comparing" not in said and is_equal(sql)
     assert "REPLICATION" in said
+
+
+def test_a_running_sync_waits_at_a_refused_login_93(sql, line):
+    sql("CREATE ROLE locked LOGIN SUPERUSER PASSWORD 'x'")
+    line = line.replace("postgres@", "locked:x@")
+    with started(line) as sync:
+        sync.says("following")
+        sql("ALTER ROLE locked NOLOGIN")
+        sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'locked'")
+        sync.says("1 failure (changes)")
+        assert "not permitted to log in" in vicinal(line, 1)
+        sql("ALTER ROLE locked LOGIN; UPDATE docs SET n = 0")
+        sync.until(lambda: is_equal(sql))
+
+
+def test_a_running_sync_waits_for_a_new_key_93(sql, line, monkeypatch):
+    monkeypatch.setenv("VICINAL_ADDRESS", "")
+    with serving(SEARCH__PROFILE_MACHINE="false", STORAGE__DISK_RESERVE_BYTES="1048576"):
+        vicinal("keys create root --role admin --out root")
+        monkeypatch.setenv("VICINAL_KEY_FILE", "root")
+        for name in ("old", "new"):
+            vicinal(f"keys create {name} --role admin --out {name}")
+        with started(f"sync --from {sql.url} --table docs -c docs --text body --key-file old") as sync:
+            sync.says("following")
+            vicinal("keys drop old")
+            sync.says("waiting: the key is not known")
+            Path("new").replace("old")
+            sql("DELETE FROM docs WHERE id > 1")
+            sync.until(lambda: list(exported("docs")) == [1])

@@ -48,7 +48,7 @@ pub fn run(mut job: Job) -> Result<(), Failure> {
             };
             let goes_on = job.aim == Aim::Follow;
             let mut pause = PAUSE;
-            match outcome {
+            match outcome.map_err(|end| job.graded(end)) {
                 Ok(()) => return Ok(()),
                 Err(End::Changed) => pause /= 20,
                 Err(End::Taken(error)) => job.waits().begin(error),

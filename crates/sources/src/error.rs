@@ -11,6 +11,8 @@ pub struct Error {
     pub message: String,
     /// Whether it may go away by itself, as an outage does.
     pub is_passing: bool,
+    /// Whether an admin or a write can end it while the command runs, as with a refused login.
+    pub is_mendable: bool,
 }
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
@@ -18,12 +20,18 @@ pub(crate) type Result<T> = std::result::Result<T, Error>;
 impl Error {
     /// An error that stays until somebody acts.
     pub fn new(message: impl std::fmt::Display) -> Self {
-        Self { message: message.to_string(), is_passing: false }
+        Self { message: message.to_string(), is_passing: false, is_mendable: false }
     }
 
     /// An error that is worth another attempt.
     pub fn passing(message: impl std::fmt::Display) -> Self {
-        Self { message: message.to_string(), is_passing: true }
+        Self { is_passing: true, ..Self::new(message) }
+    }
+
+    /// The same, as one that a running sync waits out.
+    #[must_use]
+    pub fn mendable(self) -> Self {
+        Self { is_mendable: true, ..self }
     }
 
     /// What Postgres has answered.
@@ -32,7 +40,7 @@ impl Error {
         const PASSING: [&str; 6] = ["08", "40", "53", "57", "55P03", "55006"];
         let hint = hint.map(|hint| format!("; {hint}")).unwrap_or_default();
         let is_passing = PASSING.iter().any(|class| state.code().starts_with(class));
-        Self { message: format!("Postgres says: {message}{hint}"), is_passing }
+        Self { is_passing, ..Self::new(format!("Postgres says: {message}{hint}")) }
     }
 }
 
@@ -45,7 +53,11 @@ impl From<vicinal_client::Error> for Error {
     fn from(error: vicinal_client::Error) -> Self {
         let passing =
             [Code::Unavailable, Code::DeadlineExceeded, Code::ResourceExhausted, Code::Aborted];
-        Self { message: error.to_string(), is_passing: passing.contains(&error.code()) }
+        Self {
+            message: error.to_string(),
+            is_passing: passing.contains(&error.code()),
+            is_mendable: [Code::Unauthenticated, Code::PermissionDenied].contains(&error.code()),
+        }
     }
 }
 
@@ -58,7 +70,7 @@ impl From<tokio_postgres::Error> for Error {
             let is_passing =
                 cause.is_none() || kind.is_some_and(|of| of != std::io::ErrorKind::InvalidData);
             let cause = cause.map(|cause| format!(": {}", root(cause))).unwrap_or_default();
-            return Self { message: format!("Postgres: {error}{cause}"), is_passing };
+            return Self { is_passing, ..Self::new(format!("Postgres: {error}{cause}")) };
         };
         Self::of_postgres(told.code(), told.message(), told.hint())
     }

@@ -83,6 +83,9 @@ impl Rest {
             _ => "",
         };
         let message = format!("{system:?} answers {status}: {told:.300}{advice}");
-        Err(Error { message, is_passing: matches!(status.as_u16(), 408 | 429 | 500..) })
+        Err(Error {
+            is_passing: matches!(status.as_u16(), 408 | 429 | 500..),
+            ..Error::new(message)
+        })
     }
 }

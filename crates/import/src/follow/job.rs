@@ -93,6 +93,8 @@ pub struct Job {
     pub(super) recall: Arc<Recall>,
     /// Whether its flags have fitted the table.
     pub(super) has_followed: bool,
+    /// Whether it has waited for another sync.
+    pub(super) was_spare: bool,
     /// What the last line says of the columns that cannot be followed.
     pub(super) unfed: String,
     pub(super) address: Address,
@@ -121,6 +123,7 @@ impl Job {
                 bookmark: None,
                 unfed: String::new(),
                 has_followed: false,
+                was_spare: false,
                 recall: Arc::default(),
                 address: address(url, credentials)?,
                 args: args.clone(),
@@ -163,6 +166,17 @@ impl Job {
     /// What once has fitted may fit again, after the rest of a migration.
     pub(super) fn unfit(&self, error: Error) -> End {
         if self.has_followed && !error.is_passing { End::Unfit(error) } else { End::Failed(error) }
+    }
+
+    /// A login that has worked may work again, as after the change of a password.
+    pub(super) fn graded(&self, end: End) -> End {
+        let has_worked = self.has_followed || self.was_spare;
+        match end {
+            End::Failed(error) if has_worked && error.is_mendable && !error.is_passing => {
+                End::Unfit(error)
+            }
+            End::Changed | End::Taken(_) | End::Unfit(_) | End::Failed(_) => end,
+        }
     }
 
     /// The waits that hold up all changes.

@@ -53,6 +53,7 @@ pub(super) async fn await_turn(job: &mut Job, slot: &Slot) -> Result<Option<Repl
         // Our own last connection may not have ended yet.
         if refusals == 20 {
             job.waits().end();
+            job.was_spare = true;
             (job.report)(Event::Spare(true));
             output::note(
                 "waiting: another sync follows the table into this collection, and this one takes over when that ends",

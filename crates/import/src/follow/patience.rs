@@ -16,7 +16,7 @@ pub(super) enum End {
     Changed,
     /// Another sync owns the collection.
     Taken(Error),
-    /// To follow the table as it is now would ruin the collection.
+    /// To follow the table as it is now would ruin the collection, or somebody must let the sync in again.
     Unfit(Error),
     Failed(Error),
 }

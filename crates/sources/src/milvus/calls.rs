@@ -85,7 +85,7 @@ impl Side {
             let who = if matches!(self.link, Link::Milvus(..)) { "Milvus" } else { "Vicinal" };
             let advice = if status.code == 101 { "; call load_collection there first" } else { "" };
             let message = format!("{who} refuses {name}: {}{advice}", status.reason);
-            Err(Error { message, is_passing: status.retriable })
+            Err(Error { is_passing: status.retriable, ..Error::new(message) })
         }))
     }
 
@@ -130,7 +130,7 @@ impl Side {
                 ""
             };
             let message = format!("{address}: {}{advice}", address.without_key(status.message()));
-            Error { message, is_passing: status.code() == Code::Unavailable }
+            Error { is_passing: status.code() == Code::Unavailable, ..Error::new(message) }
         })
     }
 }

@@ -93,7 +93,7 @@ pub(super) async fn session(address: &Address) -> Result<Dialed> {
             }
         }
     }
-    let Error { message, is_passing } = joined(&errors);
+    let Error { message, is_passing, .. } = joined(&errors);
     let advice = match &message {
         told if told.contains("password missing") || told.contains("authentication failed") => {
             "; give it by --from-key-file, PGPASSWORD or ~/.pgpass"
@@ -102,7 +102,11 @@ pub(super) async fn session(address: &Address) -> Result<Dialed> {
         _ => "",
     };
     let notes = String::from_iter(settings.notes.iter().map(|note| format!("; {note}")));
-    Err(Error { message: format!("{address}: {message}{advice}{notes}"), is_passing })
+    Err(Error {
+        message: format!("{address}: {message}{advice}{notes}"),
+        is_passing,
+        is_mendable: true,
+    })
 }
 
 impl Target {
@@ -221,5 +225,8 @@ fn lacks_tls() -> Error {
 fn joined(errors: &[Error]) -> Error {
     let mut messages = Vec::from_iter(errors.iter().map(|error| &*error.message));
     messages.dedup();
-    Error { message: messages.join("; "), is_passing: errors.iter().any(|error| error.is_passing) }
+    Error {
+        is_passing: errors.iter().any(|error| error.is_passing),
+        ..Error::new(messages.join("; "))
+    }
 }

@@ -99,7 +99,10 @@ pub(super) fn refusal(body: &[u8]) -> Error {
 /// A certificate that is refused counts as invalid data.
 pub(super) fn broken(error: std::io::Error) -> Error {
     let is_passing = error.kind() != std::io::ErrorKind::InvalidData;
-    Error { message: format!("Postgres: error communicating with the server: {error}"), is_passing }
+    Error {
+        is_passing,
+        ..Error::new(format!("Postgres: error communicating with the server: {error}"))
+    }
 }
 
 /// An answer outside the protocol. A server that cannot fork sends a bare `E` and a text.
