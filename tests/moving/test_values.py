@@ -2,6 +2,8 @@
 
 from urllib.request import urlopen
 
+import psycopg
+import pytest
 from systems import exported, free_port, is_equal, serving, started, vicinal
 
 
@@ -91,3 +93,29 @@ def test_a_row_that_leaves_the_rule_of_the_syncs_key_is_taken_out(sql, line, mon
         sql("UPDATE docs SET n = 0 WHERE id = 7")
         said = vicinal(f"sync --from {sql.url} --table docs -c docs --once --overwrite")
         assert "only in a file" in said and "bad row: id 7" in said and len(exported("docs")) == 49
+
+
+@pytest.mark.parametrize("role", ["postgres", "polling"])
+@pytest.mark.parametrize("encoding", ["SQL_ASCII", "WIN1252"])
+def test_a_byte_without_a_utf8_form_stops_nothing_93(sql, encoding, role):
+    sql("DROP DATABASE IF EXISTS legacy WITH (FORCE)")
+    sql(f"CREATE DATABASE legacy ENCODING '{encoding}' TEMPLATE template0")
+    sql("""DROP ROLE IF EXISTS polling; CREATE ROLE polling LOGIN PASSWORD 'x' IN ROLE postgres;
+        ALTER ROLE polling SET role = postgres""")
+    url = sql.url.removesuffix("postgres") + "legacy"
+    line = f"sync --from {url.replace('postgres@', f'{role}:x@')} --table größe -c docs --text body --only body,n"
+    with psycopg.connect(url, autocommit=True, client_encoding="UTF8") as legacy:
+        legacy.execute("""CREATE TYPE "tön" AS ENUM ('a');
+            CREATE TABLE größe (clé text PRIMARY KEY, body text, n int, unread text, tone "tön");
+            INSERT INTO größe VALUES ('a', 'a', 0), ('é€', 'é', 0), ('z', 'z', 0)""")
+        assert ("polls" in vicinal(f"{line} --once")) == (role == "polling")
+        legacy.execute(r"""UPDATE größe SET n = 1, unread = E'\x81';
+            INSERT INTO größe VALUES (E'k\x81', 'k', 1), ('ü', 'ü', 1)""")
+        said = vicinal(f"{line} --once")
+        assert r"bad row: id \x6b81" in said and "comparing" not in said
+        assert {key: row["n"] for key, row in exported("docs").items()} == dict.fromkeys(["a", "é€", "z", "ü"], 1)
+        legacy.execute(r"INSERT INTO größe SELECT E'm\x81' || n FROM generate_series(1, 40) n")
+        assert "41 rows left out" in vicinal(f"{line} --check", 1)
+        legacy.execute("DELETE FROM größe WHERE clé <> 'é€'")
+        assert "rows left out" not in vicinal(f"{line} --once") and list(exported("docs")) == ["é€"]
+        vicinal(f"{line} --remove")

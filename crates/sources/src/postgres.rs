@@ -2,6 +2,7 @@
 
 mod connection;
 mod dialing;
+mod encoding;
 
 mod columns;
 mod keys;

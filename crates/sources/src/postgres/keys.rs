@@ -1,6 +1,7 @@
 //! From a primary key to the id and the tenant of a row, and back.
 
 use super::columns::{Column, Wire};
+use super::encoding::escaped;
 
 /// The name of the field that has the ids, if no single column does.
 pub const JOINED_ID: &str = "(primary key)";
@@ -101,13 +102,13 @@ impl Keys {
 
     /// The expression whose value is the id that [`key`](Self::key) makes.
     pub(super) fn id_expression(&self) -> String {
-        let escaped = |part: &Part| {
+        let quoted = |part: &Part| {
             format!(
                 r#"replace(replace({} COLLATE "C", E'\\', E'\\\\'), '/', E'\\/')"#,
                 part.printed()
             )
         };
-        let joined = || Vec::from_iter(self.id_parts().map(escaped)).join(" || '/' || ");
+        let joined = || Vec::from_iter(self.id_parts().map(quoted)).join(" || '/' || ");
         self.only_id().map_or_else(joined, Part::printed)
     }
 
@@ -118,7 +119,8 @@ impl Keys {
         let mut separator = "";
         for (part, value) in self.parts.iter().zip(values) {
             let value = value.as_ref();
-            let value = if part.base == "bpchar" { value.trim_end_matches(' ') } else { value };
+            let blank = if escaped(value).is_some() { "20" } else { " " };
+            let value = if part.base == "bpchar" { value.trim_end_matches(blank) } else { value };
             if part.is_tenant {
                 key.tenant = Some(value.to_owned());
             } else if is_single {
@@ -164,14 +166,16 @@ impl Part {
             let is_hex = value.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit());
             return is_hex && value.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
         }
-        !value.contains('\0') && (self.cast != "int8" || value.parse::<i64>().is_ok())
+        let is_text = !value.contains('\0') || escaped(value).is_some();
+        is_text && (self.cast != "int8" || value.parse::<i64>().is_ok())
     }
 }
 
 impl std::fmt::Display for Key {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "id {:.200}", self.id)?;
-        self.tenant.iter().try_for_each(|tenant| write!(f, " of tenant {tenant:.200}"))
+        let shown = |text: &str| text.replace('\0', r"\x");
+        write!(f, "id {:.200}", shown(&self.id))?;
+        self.tenant.iter().try_for_each(|tenant| write!(f, " of tenant {:.200}", shown(tenant)))
     }
 }
 

@@ -3,6 +3,7 @@
 
 use super::columns::Column;
 use super::connection::Answer;
+use super::encoding::{self, is_of_a_value};
 use super::keys::{Key, Keys};
 use super::relation::Relation;
 use super::rows::{Record, opener, raw};
@@ -63,6 +64,14 @@ pub struct Unreadable {
     pub reason: String,
 }
 
+/// The parameters of a statement: one list of values for each part of the key.
+#[derive(Default)]
+struct Lists {
+    values: Vec<Vec<String>>,
+    /// Whether some have no UTF-8 form. Each then begins with `x` for hex or `t` for text.
+    are_tagged: bool,
+}
+
 #[derive(Default)]
 struct Fetched {
     unreadable: Vec<Unreadable>,
@@ -71,6 +80,31 @@ struct Fetched {
     count: usize,
     bytes: usize,
     shape: String,
+}
+
+impl Lists {
+    fn new(mut values: Vec<Vec<String>>) -> Self {
+        let are_tagged = values.iter().flatten().any(|value| encoding::escaped(value).is_some());
+        if are_tagged {
+            for value in values.iter_mut().flatten() {
+                *value = encoding::escaped(value)
+                    .map_or_else(|| format!("t{value}"), |hex| format!("x{hex}"));
+            }
+        }
+        Self { values, are_tagged }
+    }
+
+    /// The expression for the text that one of its values stands for.
+    fn text(&self, value: &str) -> String {
+        if !self.are_tagged {
+            return value.to_owned();
+        }
+        let rest = format!("substr({value}, 2)");
+        format!(
+            "(CASE left({value}, 1) WHEN 'x' THEN {} ELSE {rest} END)",
+            encoding::text_of(&rest)
+        )
+    }
 }
 
 impl Page {
@@ -130,29 +164,43 @@ impl Reads {
     /// Those of Postgres, and a passing one if the table has another shape by now.
     pub fn after(&mut self, cursor: &mut Cursor) -> Result<Option<Page>> {
         let order = self.keys.list(|part, _| part.quoted.clone());
-        let bounds = self.keys.list(|part, number| format!("(${number})[1]::{}", part.cast));
+        let lists = Lists::new(cursor.0.iter().map(|value| vec![value.clone()]).collect());
+        let bounds = self.keys.list(|part, number| {
+            format!("{}::{}", lists.text(&format!("(${number})[1]")), part.cast)
+        });
         let behind = if cursor.0.is_empty() {
             String::new()
         } else {
             format!("WHERE ({order}) > ({bounds})")
         };
         let tail = format!("{behind} ORDER BY {order} LIMIT {}", self.page_rows);
-        let lists = Vec::from_iter(cursor.0.iter().map(|value| vec![value.clone()]));
         let fetched = self.fetch(&self.select(&self.values(&self.relation.columns), &tail), &lists);
-        let has_failed = fetched.as_ref().is_err_and(is_of_a_value);
-        let fetched =
-            if has_failed { self.fetch(&self.select("true", &tail), &lists) } else { fetched };
-        let mut rows = self.checked(fetched?)?.rows;
-        let mut picked = None;
-        if has_failed {
-            let keys = self.page(rows.clone(), &[]).keys;
-            let mut left = &keys[..];
-            picked = Some(self.of_keys(&mut left)?);
-            rows.truncate(keys.len() - left.len());
+        if fetched.as_ref().is_err_and(is_of_a_value) {
+            let bytes = self.keys.list(|part, _| encoding::bytes_of(&part.printed()));
+            let fetched = self
+                .fetch(&format!("SELECT {bytes} FROM {} t {tail}", self.relation.name), &lists)?;
+            return self.of_fetched_keys(fetched, cursor);
         }
+        let rows = self.checked(fetched?)?.rows;
         let Some(last) = rows.last() else { return Ok(None) };
         cursor.0 = self.parts(last).map(str::to_owned).collect();
-        Ok(picked.or_else(|| Some(self.page(rows, &[]))))
+        Ok(Some(self.page(rows, &[])))
+    }
+
+    /// The page of keys that were read as bytes, and without their rows.
+    fn of_fetched_keys(&mut self, fetched: Fetched, cursor: &mut Cursor) -> Result<Option<Page>> {
+        let rows = self.checked(fetched)?.rows;
+        if rows.is_empty() {
+            return Ok(None);
+        }
+        let bytes = rows.iter().flat_map(|row| (0..row.len()).map(move |at| row.get(at)));
+        let parts = encoding::texts(&self.relation.session, &Vec::from_iter(bytes))?;
+        let parts = Vec::from_iter(parts.chunks(self.keys.parts.len()));
+        let keys = Vec::from_iter(parts.iter().map(|parts| self.keys.key(*parts)));
+        let mut left = &keys[..];
+        let page = self.of_keys(&mut left)?;
+        cursor.0 = parts[keys.len() - left.len() - 1].to_vec();
+        Ok(Some(page))
     }
 
     /// The rows of the first keys, which are taken out of the list.
@@ -184,23 +232,15 @@ impl Reads {
 
     /// Keys are halved to find those at which the statement fails.
     fn pick(&self, values: &str, keys: &[Key]) -> Result<Fetched> {
-        let tail = format!(
-            "WHERE ({}) IN ({})",
-            self.keys.list(|part, _| part.quoted.clone()),
-            self.asked()
-        );
-        let error = match self.fetch(&self.select(values, &tail), &self.lists(keys)) {
+        let error = match self.fetch_keys(values, keys) {
             Ok(fetched) => return self.check_shape(&fetched).map(|()| fetched),
             Err(error) if is_of_a_value(&error) && !keys.is_empty() => Error::from(error),
             Err(error) => return Err(error.into()),
         };
         if let [key] = keys {
-            let shape = self.fetch("SELECT", &[])?.shape;
-            // A collection may have an id that is no value of the key's type.
-            let is_foreign =
-                self.fetch(&self.asked(), &self.lists(keys)).as_ref().is_err_and(is_of_a_value);
-            let unreadable =
-                (!is_foreign).then(|| Unreadable { key: key.clone(), reason: error.message });
+            let shape = self.fetch("SELECT", &Lists::default())?.shape;
+            let unreadable = (!self.is_foreign(key))
+                .then(|| Unreadable { key: key.clone(), reason: error.message });
             let fetched =
                 Fetched { unreadable: Vec::from_iter(unreadable), shape, ..Fetched::default() };
             return self.check_shape(&fetched).map(|()| fetched);
@@ -215,6 +255,21 @@ impl Reads {
         }
         both.unreadable.extend(second.unreadable);
         if both.unreadable.len() >= keys.len().max(UNREADABLE_MAX) { Err(error) } else { Ok(both) }
+    }
+
+    /// A collection may have an id that is no value of the key's type.
+    fn is_foreign(&self, key: &Key) -> bool {
+        let lists = self.lists(std::slice::from_ref(key));
+        let query = format!("SELECT count(keys) FROM ({}) AS keys", self.asked(&lists));
+        self.fetch(&query, &lists).as_ref().is_err_and(is_of_a_value)
+    }
+
+    fn fetch_keys(&self, values: &str, keys: &[Key]) -> Answer<Fetched> {
+        let (parts, lists) = (self.keys.list(|part, _| part.quoted.clone()), self.lists(keys));
+        self.fetch(
+            &self.select(values, &format!("WHERE ({parts}) IN ({})", self.asked(&lists))),
+            &lists,
+        )
     }
 
     /// The expressions of some columns, and then whether the row passes. As a filter, the condition could
@@ -236,27 +291,30 @@ impl Reads {
     }
 
     /// The query for the keys in [`lists`](Self::lists).
-    fn asked(&self) -> String {
+    fn asked(&self, lists: &Lists) -> String {
         format!(
             "SELECT {} FROM unnest({}) AS asked ({})",
-            self.keys.list(|part, number| format!("p{number}::{}", part.cast)),
+            self.keys.list(|part, number| format!(
+                "{}::{}",
+                lists.text(&format!("p{number}")),
+                part.cast
+            )),
             self.keys.list(|_, number| format!("${number}")),
             self.keys.list(|_, number| format!("p{number}"))
         )
     }
 
-    /// One list of values for each part.
-    fn lists(&self, keys: &[Key]) -> Vec<Vec<String>> {
+    fn lists(&self, keys: &[Key]) -> Lists {
         let mut lists = vec![Vec::new(); self.keys.parts.len()];
         for values in keys.iter().filter_map(|key| self.keys.values(key)) {
             lists.iter_mut().zip(values).for_each(|(list, value)| list.push(value));
         }
-        lists
+        Lists::new(lists)
     }
 
-    fn fetch(&self, query: &str, lists: &[Vec<String>]) -> Answer<Fetched> {
+    fn fetch(&self, query: &str, lists: &Lists) -> Answer<Fetched> {
         self.relation.session.transaction(async |client: &Client| {
-            let values = lists.iter().map(|list| (list, Type::TEXT_ARRAY));
+            let values = lists.values.iter().map(|list| (list, Type::TEXT_ARRAY));
             let rows = client.query_typed_raw(query, values).await?;
             let mut fetched = RUNTIME.spawn(receive(rows)).await.expect("it does not panic")?;
             // The statement's lock still keeps migrations away, so this is the shape that it has seen.
@@ -296,11 +354,6 @@ impl Reads {
             rows: rows.into(),
         }
     }
-}
-
-/// Whether it is of the class of errors about values.
-fn is_of_a_value(error: &tokio_postgres::Error) -> bool {
-    error.code().is_some_and(|state| state.code().starts_with("22"))
 }
 
 /// Run it on the connection's thread, which would otherwise wake ours for every few rows.

@@ -1,7 +1,8 @@
 //! A replication slot, and the publication of the same name.
 
-use super::changes::{Changes, Decoder};
+use super::changes::{Changes, Decoder, Spelling};
 use super::connection::{Parameter, Postgres, oid, text};
+use super::encoding::{self, UNCONVERTED};
 use super::keys::Keys;
 use super::needs;
 use super::relation::Relation;
@@ -56,7 +57,7 @@ pub struct Slot {
 /// Reads a slot.
 pub struct Feed {
     slot: Slot,
-    keys: Keys,
+    spelling: Spelling,
     /// Without one, it peeks by SQL.
     stream: Option<Stream>,
     /// The end of the last peek. A slot beyond it was advanced by somebody else.
@@ -171,13 +172,21 @@ impl Slot {
 
     /// Begins to read it.
     pub fn feed(&self, keys: &Keys, replication: Option<Replication>) -> Result<Feed> {
-        let start =
-            |replication: Replication| replication.start(&self.name, Decoder::new(keys.clone()));
+        let query = format!("SELECT {}", encoding::bytes_of("$1"));
+        let name = |name: &String| Ok(self.session.one(&query, &[text(name)])?.get(0));
+        let spelling = Spelling {
+            keys: keys.clone(),
+            names: keys.parts.iter().map(|part| name(&part.name)).collect::<Result<_>>()?,
+            is_utf8: self.session.holds("SELECT getdatabaseencoding() = 'UTF8'", &[])?,
+        };
+        let start = |replication: Replication| {
+            replication.start(&self.name, Decoder::new(spelling.clone()))
+        };
         Ok(Feed {
             slot: self.clone(),
             peeked: self.position()?.unwrap_or_default(),
-            keys: keys.clone(),
             stream: replication.map(start).transpose()?,
+            spelling,
         })
     }
 
@@ -204,6 +213,9 @@ impl Feed {
             None => self.peek()?,
         };
         self.peeked = self.peeked.max(changes.end);
+        let parts = Vec::from_iter(std::mem::take(&mut changes.unconverted).into_iter().flatten());
+        let (keys, parts) = (&self.spelling.keys, encoding::texts(&self.slot.session, &parts)?);
+        changes.keys.extend(parts.chunks(keys.parts.len()).map(|parts| keys.key(parts)));
         let transactions = Vec::from(std::mem::take(&mut changes.transactions));
         if !transactions.is_empty() && !is_planted("early-select") {
             self.slot.wait_until(SHOWN, (&transactions, Type::INT8_ARRAY))?;
@@ -233,10 +245,11 @@ impl Feed {
             changes.has_unlisted = position > self.peeked;
             let mut left = MESSAGES_MAX;
             if position < end {
+                client.batch_execute(&format!("SET LOCAL {UNCONVERTED}")).await?;
                 let values =
                     [text(&self.slot.name), (&last, Type::PG_LSN), (&MESSAGES_MAX, Type::INT4)];
                 let mut rows = std::pin::pin!(client.query_typed_raw(PEEK, values).await?);
-                let mut decoder = Decoder::new(self.keys.clone());
+                let mut decoder = Decoder::new(self.spelling.clone());
                 while let Some(row) = rows.try_next().await? {
                     left = left.saturating_sub(1);
                     if let Err(error) = decoder.decode(row.get(0), &mut changes) {

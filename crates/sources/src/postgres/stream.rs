@@ -5,6 +5,7 @@
 use super::changes::{Changes, Decoder};
 use super::connection::{Postgres, SPELLING};
 use super::dialing::{Frame, Link};
+use super::encoding::UNCONVERTED;
 use crate::error::{Error, Result};
 use crate::pages::{RUNTIME, wait};
 use bytes::BytesMut;
@@ -63,7 +64,11 @@ impl Replication {
     /// If that refuses it.
     pub fn open(session: &Postgres) -> Result<Self> {
         let mut opened = Self(wait(session.dialed.target.replication(&[]))?);
-        let settings = SPELLING.iter().chain(&CONDUCT).map(|setting| format!("SET {setting};"));
+        let settings = SPELLING
+            .iter()
+            .chain(&CONDUCT)
+            .chain(&[UNCONVERTED])
+            .map(|setting| format!("SET {setting};"));
         wait(opened.run(&String::from_iter(settings)))?;
         Ok(opened)
     }
@@ -220,7 +225,7 @@ mod tests {
 
     #[test]
     fn a_keepalive_moves_the_end_and_a_short_message_is_refused() {
-        let mut decoder = Decoder::new(crate::postgres::keys::tests::keys(&["int8"], None));
+        let mut decoder = crate::postgres::changes::tests::decoder(&["int8"]);
         let mut changes = Changes::default();
         let mut take = |body: &'static [u8]| {
             take_in(&Frame { tag: b'd', body: body.into() }, &mut decoder, &mut changes).ok()
