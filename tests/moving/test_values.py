@@ -119,3 +119,22 @@ def test_a_byte_without_a_utf8_form_stops_nothing_93(sql, encoding, role):
         legacy.execute("DELETE FROM größe WHERE clé <> 'é€'")
         assert "rows left out" not in vicinal(f"{line} --once") and list(exported("docs")) == ["é€"]
         vicinal(f"{line} --remove")
+
+
+def test_a_row_stays_without_a_value_that_postgres_cannot_give_93(sql):
+    sql("DROP DATABASE IF EXISTS legacy WITH (FORCE)")
+    sql("CREATE DATABASE legacy ENCODING 'WIN1252' TEMPLATE template0")
+    url = sql.url.removesuffix("postgres") + "legacy"
+    line = f"sync --from {url} --table docs -c docs --text body"
+    with psycopg.connect(url, autocommit=True) as legacy:
+        legacy.execute(r"""CREATE TABLE docs (id int PRIMARY KEY, body text, day date, n int);
+            INSERT INTO docs SELECT n, E'\x81', NULL, n FROM generate_series(1, 70) n;
+            INSERT INTO docs VALUES (0, 'a', '5000000-01-01', 0)""")
+    said = vicinal(f"{line} --once")
+    assert "71 rows without a value" in said and "id 0: column `day`" in said
+    assert [exported("docs")[n] for n in (0, 1)] == [
+        {"body": "a", "day": None, "n": 0},
+        {"body": None, "day": None, "n": 1},
+    ]
+    assert "71 rows left out" in vicinal(f"{line} --once --skip-bad")
+    vicinal(f"{line} --remove")

@@ -119,6 +119,15 @@ impl Column {
         declared.is_some_and(|of| of.len == 0 && of.form != VectorForm::Sparse)
     }
 
+    /// Whether Postgres may fail to give one of its values.
+    pub(super) fn may_fail(&self) -> bool {
+        self.is_read()
+            && matches!(
+                self.wire,
+                Wire::Timestamp | Wire::Digits | Wire::Numeral | Wire::Text | Wire::Json
+            )
+    }
+
     /// The expression for its vector, or for the first of several.
     pub(super) fn first_vector(&self) -> String {
         format!("{}{}", self.quoted, if self.base.ends_with("[]") { "[1]" } else { "" })

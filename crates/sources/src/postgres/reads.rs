@@ -1,12 +1,12 @@
 //! The statements by which a sync reads rows. Each is short, and has ended before its rows are used.
 //! So a slow copy holds up neither vacuum nor migrations.
 
-use super::columns::Column;
+use super::columns::NULL;
 use super::connection::Answer;
 use super::encoding::{self, is_of_a_value};
 use super::keys::{Key, Keys};
 use super::relation::Relation;
-use super::rows::{Record, opener, raw};
+use super::rows::{Gap, Picked, Record, opener, raw};
 use super::shape::{prepare, shape};
 use crate::error::{Error, Result};
 use crate::pages::{FIRST_ROWS, RUNTIME};
@@ -27,8 +27,8 @@ const PAGE_BYTES_MAX: usize = 2 * PAGE_BYTES;
 /// The rows from which the types of a new collection are taken, unless they fill a page.
 const SAMPLE_ROWS: usize = 1_000;
 
-/// If so many rows in a row fail a statement, the fault is the statement's. It must not empty the collection.
-const UNREADABLE_MAX: usize = 50;
+/// If the condition fails at so many rows in a row, the fault may be its own. It must not empty the collection.
+const UNTESTED_MAX: usize = 50;
 
 /// Reads one table.
 pub struct Reads {
@@ -53,10 +53,10 @@ pub struct Page {
     /// Those of them at whose row a statement fails.
     pub unreadable: Vec<Unreadable>,
     relation: Arc<Relation>,
-    rows: Arc<[Row]>,
+    rows: Arc<[Picked]>,
 }
 
-/// A row with a value at which the condition or a cast fails.
+/// A row at which the condition fails, or whose key has no UTF-8 form.
 pub struct Unreadable {
     /// Its key.
     pub key: Key,
@@ -75,8 +75,10 @@ struct Lists {
 #[derive(Default)]
 struct Fetched {
     unreadable: Vec<Unreadable>,
+    /// Those of them at which the condition fails.
+    untested_count: usize,
     /// Only the first, if they have too many bytes.
-    rows: Vec<Row>,
+    rows: Vec<Picked>,
     count: usize,
     bytes: usize,
     shape: String,
@@ -125,7 +127,7 @@ impl Page {
         let columns = self.relation.columns.iter().enumerate();
         let mut lacking = columns.filter(|(_, column)| column.lacks_dimension());
         let has_vector = |row, at| raw(row, at).is_some_and(|bytes| bytes != b"{}");
-        let found = lacking.find(|(at, _)| self.rows.iter().any(|row| has_vector(row, *at)));
+        let found = lacking.find(|(at, _)| self.rows.iter().any(|of| has_vector(&of.row, *at)));
         found.map(|(_, column)| &*column.name)
     }
 }
@@ -146,9 +148,9 @@ impl Reads {
     /// As for [`after`](Self::after).
     pub fn sample(&mut self) -> Result<Page> {
         let mut cursor = Cursor::default();
-        let mut rows = Vec::new();
+        let mut rows: Vec<Picked> = Vec::new();
         for _ in 0..3 {
-            let bytes: usize = rows.iter().map(Row::raw_size_bytes).sum();
+            let bytes: usize = rows.iter().map(|of| of.row.raw_size_bytes()).sum();
             if rows.len() < SAMPLE_ROWS && bytes < PAGE_BYTES_MAX {
                 rows.extend(
                     self.after(&mut cursor)?.iter().flat_map(|page| page.rows.iter().cloned()),
@@ -174,7 +176,7 @@ impl Reads {
             format!("WHERE ({order}) > ({bounds})")
         };
         let tail = format!("{behind} ORDER BY {order} LIMIT {}", self.page_rows);
-        let fetched = self.fetch(&self.select(&self.values(&self.relation.columns), &tail), &lists);
+        let fetched = self.fetch(&self.select(&self.values(&self.selected()), &tail), &lists);
         if fetched.as_ref().is_err_and(is_of_a_value) {
             let bytes = self.keys.list(|part, _| encoding::bytes_of(&part.printed()));
             let fetched = self
@@ -183,7 +185,7 @@ impl Reads {
         }
         let rows = self.checked(fetched?)?.rows;
         let Some(last) = rows.last() else { return Ok(None) };
-        cursor.0 = self.parts(last).map(str::to_owned).collect();
+        cursor.0 = self.parts(&last.row).map(str::to_owned).collect();
         Ok(Some(self.page(rows, &[])))
     }
 
@@ -193,7 +195,8 @@ impl Reads {
         if rows.is_empty() {
             return Ok(None);
         }
-        let bytes = rows.iter().flat_map(|row| (0..row.len()).map(move |at| row.get(at)));
+        let bytes =
+            rows.iter().flat_map(|Picked { row, .. }| (0..row.len()).map(move |at| row.get(at)));
         let parts = encoding::texts(&self.relation.session, &Vec::from_iter(bytes))?;
         let parts = Vec::from_iter(parts.chunks(self.keys.parts.len()));
         let keys = Vec::from_iter(parts.iter().map(|parts| self.keys.key(*parts)));
@@ -208,11 +211,10 @@ impl Reads {
     /// # Errors
     /// The same.
     pub fn of_keys(&mut self, keys: &mut &[Key]) -> Result<Page> {
-        let values = self.values(&self.relation.columns);
         loop {
             let (asked, rest) = keys.split_at(self.page_rows.min(keys.len()));
             let Fetched { rows, count, unreadable, .. } =
-                self.checked(self.pick(&values, asked)?)?;
+                self.checked(self.pick(&self.selected(), asked)?)?;
             if rows.len() == count {
                 *keys = rest;
                 return Ok(Page { unreadable, ..self.page(rows, asked) });
@@ -225,36 +227,68 @@ impl Reads {
     /// # Errors
     /// The same.
     pub fn lacking(&self, keys: &[Key]) -> Result<Page> {
-        let Fetched { rows, count, unreadable, .. } = self.pick(&self.values(&[]), keys)?;
+        let Fetched { rows, count, unreadable, .. } = self.pick(&[], keys)?;
         assert_eq!(rows.len(), count, "ids are short");
         Ok(Page { unreadable, ..self.page(Vec::new(), &self.page(rows, keys).absent) })
     }
 
     /// Keys are halved to find those at which the statement fails.
-    fn pick(&self, values: &str, keys: &[Key]) -> Result<Fetched> {
-        let error = match self.fetch_keys(values, keys) {
-            Ok(fetched) => return self.check_shape(&fetched).map(|()| fetched),
-            Err(error) if is_of_a_value(&error) && !keys.is_empty() => Error::from(error),
-            Err(error) => return Err(error.into()),
+    fn pick(&self, selected: &[&str], keys: &[Key]) -> Result<Fetched> {
+        let error = match self.try_keys(&self.values(selected), keys)? {
+            Ok(fetched) => return Ok(fetched),
+            Err(error) => error,
         };
-        if let [key] = keys {
-            let shape = self.fetch("SELECT", &Lists::default())?.shape;
-            let unreadable = (!self.is_foreign(key))
-                .then(|| Unreadable { key: key.clone(), reason: error.message });
-            let fetched =
-                Fetched { unreadable: Vec::from_iter(unreadable), shape, ..Fetched::default() };
-            return self.check_shape(&fetched).map(|()| fetched);
+        match keys {
+            [] => return Err(error),
+            [key] => return self.salvage(selected, key),
+            _ => {}
         }
         let (first, second) = keys.split_at(keys.len() / 2);
-        let mut both = self.pick(values, first)?;
-        let second = self.pick(values, second)?;
+        let mut both = self.pick(selected, first)?;
+        let second = self.pick(selected, second)?;
         both.count += second.count;
         both.bytes += second.bytes;
         if both.bytes <= PAGE_BYTES_MAX || both.rows.is_empty() {
             both.rows.extend(second.rows);
         }
         both.unreadable.extend(second.unreadable);
-        if both.unreadable.len() >= keys.len().max(UNREADABLE_MAX) { Err(error) } else { Ok(both) }
+        both.untested_count += second.untested_count;
+        if both.untested_count >= UNTESTED_MAX { Err(error) } else { Ok(both) }
+    }
+
+    /// Reads a row at which a statement has failed, without the values that cause it.
+    fn salvage(&self, selected: &[&str], key: &Key) -> Result<Fetched> {
+        let keys = std::slice::from_ref(key);
+        // A migration also fails statements.
+        let empty =
+            Fetched { shape: self.fetch("SELECT", &Lists::default())?.shape, ..Fetched::default() };
+        self.check_shape(&empty)?;
+        let unreadable = |reason| vec![Unreadable { key: key.clone(), reason }];
+        if let Err(error) = self.try_keys(&self.values(&[]), keys)? {
+            return Ok(match self.try_keys("true", keys)? {
+                Ok(_) => {
+                    Fetched { unreadable: unreadable(error.message), untested_count: 1, ..empty }
+                }
+                Err(_) if self.is_foreign(key) => empty,
+                Err(error) => Fetched { unreadable: unreadable(error.message), ..empty },
+            });
+        }
+        let (mut sound, mut gaps) = (selected.to_vec(), Vec::new());
+        let may_fail = |field: &usize| self.relation.columns[*field].may_fail();
+        for field in (0..selected.len()).filter(may_fail) {
+            if let Err(error) = self.try_keys(&self.values(&[selected[field]]), keys)? {
+                sound[field] = NULL;
+                gaps.push(Gap { field, reason: error.message });
+            }
+        }
+        Ok(match self.try_keys(&self.values(&sound), keys)? {
+            Ok(mut fetched) => {
+                fetched.rows.iter_mut().for_each(|picked| picked.gaps.clone_from(&gaps));
+                fetched
+            }
+            // The row has changed meanwhile, and so is read again.
+            Err(error) => Fetched { unreadable: unreadable(error.message), ..empty },
+        })
     }
 
     /// A collection may have an id that is no value of the key's type.
@@ -264,21 +298,26 @@ impl Reads {
         self.fetch(&query, &lists).as_ref().is_err_and(is_of_a_value)
     }
 
-    fn fetch_keys(&self, values: &str, keys: &[Key]) -> Answer<Fetched> {
+    /// The inner error is one about a value.
+    fn try_keys(&self, values: &str, keys: &[Key]) -> Result<Result<Fetched>> {
         let (parts, lists) = (self.keys.list(|part, _| part.quoted.clone()), self.lists(keys));
-        self.fetch(
-            &self.select(values, &format!("WHERE ({parts}) IN ({})", self.asked(&lists))),
-            &lists,
-        )
+        let tail = format!("WHERE ({parts}) IN ({})", self.asked(&lists));
+        match self.fetch(&self.select(values, &tail), &lists) {
+            Ok(fetched) => self.check_shape(&fetched).map(|()| Ok(fetched)),
+            Err(error) if is_of_a_value(&error) => Ok(Err(error.into())),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    fn selected(&self) -> Vec<&str> {
+        self.relation.columns.iter().map(|column| &*column.selected).collect()
     }
 
     /// The expressions of some columns, and then whether the row passes. As a filter, the condition could
     /// make a statement search for long, or fail it at a row that was not asked for.
-    fn values(&self, columns: &[Column]) -> String {
+    fn values(&self, selected: &[&str]) -> String {
         let passes = self.relation.condition.as_deref().unwrap_or("true");
-        let values = columns
-            .iter()
-            .map(|column| format!("CASE WHEN {passes} THEN {} END, ", column.selected));
+        let values = selected.iter().map(|value| format!("CASE WHEN {passes} THEN {value} END, "));
         format!("{}{passes} IS TRUE", String::from_iter(values))
     }
 
@@ -341,9 +380,9 @@ impl Reads {
         (row.len() - self.keys.parts.len()..row.len()).map(|at| row.get(at))
     }
 
-    fn page(&self, mut rows: Vec<Row>, asked: &[Key]) -> Page {
-        rows.retain(|row| row.get(row.len() - self.keys.parts.len() - 1));
-        let keys = Vec::from_iter(rows.iter().map(|row| self.keys.key(self.parts(row))));
+    fn page(&self, mut rows: Vec<Picked>, asked: &[Key]) -> Page {
+        rows.retain(|Picked { row, .. }| row.get(row.len() - self.keys.parts.len() - 1));
+        let keys = Vec::from_iter(rows.iter().map(|of| self.keys.key(self.parts(&of.row))));
         let found: HashSet<_> = keys.iter().take(asked.len()).collect();
         let absent = asked.iter().filter(|key| !found.contains(key)).cloned().collect();
         Page {
@@ -362,8 +401,11 @@ async fn receive(rows: RowStream) -> Answer<Fetched> {
     let mut fetched = Fetched::default();
     while let Some(row) = rows.try_next().await? {
         fetched.count += 1;
-        fetched.bytes += row.raw_size_bytes() + size_of::<Row>() + 24 * row.len();
-        fetched.rows.extend((fetched.count == 1 || fetched.bytes <= PAGE_BYTES_MAX).then_some(row));
+        fetched.bytes += row.raw_size_bytes() + size_of::<Picked>() + 24 * row.len();
+        fetched.rows.extend(
+            (fetched.count == 1 || fetched.bytes <= PAGE_BYTES_MAX)
+                .then_some(Picked { row, gaps: Vec::new() }),
+        );
     }
     Ok(fetched)
 }

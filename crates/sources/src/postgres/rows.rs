@@ -10,8 +10,22 @@ use vicinal_files::{Cell, FileError, Header, Opener, Table};
 /// The values of a row in their binary forms.
 pub(super) enum Record {
     Sent(Row),
-    OfPage { rows: Arc<[Row]>, at: usize },
+    OfPage { rows: Arc<[Picked]>, at: usize },
     Spooled(Vec<Option<Vec<u8>>>),
+}
+
+/// A row of a page.
+#[derive(Clone)]
+pub(super) struct Picked {
+    pub(super) row: Row,
+    /// The values that Postgres cannot give. The row has nulls for them.
+    pub(super) gaps: Vec<Gap>,
+}
+
+#[derive(Clone)]
+pub(super) struct Gap {
+    pub(super) field: usize,
+    pub(super) reason: String,
 }
 
 /// What a reader will ask for.
@@ -66,7 +80,7 @@ impl Record {
     fn get(&self, field: usize) -> Option<&[u8]> {
         match self {
             Self::Sent(row) => raw(row, field),
-            Self::OfPage { rows, at } => raw(&rows[*at], field),
+            Self::OfPage { rows, at } => raw(&rows[*at].row, field),
             Self::Spooled(values) => values[field].as_deref(),
         }
     }
@@ -99,6 +113,11 @@ impl Table for Rows {
     }
 
     fn cell(&self, field: usize) -> Cell<'_> {
+        if let Some(Record::OfPage { rows, at }) = &self.record
+            && let Some(gap) = rows[*at].gaps.iter().find(|gap| gap.field == field)
+        {
+            return Cell::Broken(gap.reason.clone());
+        }
         let Some(bytes) = self.record.as_ref().and_then(|record| record.get(field)) else {
             return Cell::Null;
         };
