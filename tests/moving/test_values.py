@@ -66,7 +66,7 @@ def test_a_row_at_which_the_condition_fails_is_left_out(sql, line):
     line += " --where '100 / n > 0' --once"
     for key in (1, 2):
         sql(f"UPDATE docs SET n = CASE WHEN id <= {key} THEN 0 ELSE n + 1 END")
-        assert f"bad row: id {key}: Postgres says: division" in vicinal(line)
+        assert f"bad row: id {key}: --where: Postgres says: division" in vicinal(line)
         assert len(exported("docs")) == 50 - key
     sql("UPDATE docs SET n = 0")
     assert "division by zero" in vicinal(line, 1) and len(exported("docs")) == 48
@@ -138,3 +138,16 @@ def test_a_row_stays_without_a_value_that_postgres_cannot_give_93(sql):
     ]
     assert "71 rows left out" in vicinal(f"{line} --once --skip-bad")
     vicinal(f"{line} --remove")
+
+
+def test_a_condition_that_fails_at_many_rows_ends_no_running_sync_93(sql, line):
+    sql("INSERT INTO docs SELECT n, 'text', n FROM generate_series(51, 200) n")
+    with started(f"{line} --where '1000 / n > 0'") as sync:
+        sync.says("following")
+        sql("UPDATE docs SET n = 0")
+        sync.says("waiting: --where: Postgres says: division")
+        assert len(exported("docs")) == 200
+        sql("UPDATE docs SET n = 1")
+        sync.until(lambda: is_equal(sql))
+        sql("UPDATE docs SET n = 0 WHERE id <= 60")
+        sync.until(lambda: len(exported("docs")) == 140)

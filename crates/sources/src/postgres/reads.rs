@@ -75,7 +75,7 @@ struct Lists {
 #[derive(Default)]
 struct Fetched {
     unreadable: Vec<Unreadable>,
-    /// Those of them at which the condition fails.
+    /// Those of them at which the condition fails, since it was last seen to work.
     untested_count: usize,
     /// Only the first, if they have too many bytes.
     rows: Vec<Picked>,
@@ -253,7 +253,38 @@ impl Reads {
         }
         both.unreadable.extend(second.unreadable);
         both.untested_count += second.untested_count;
-        if both.untested_count >= UNTESTED_MAX { Err(error) } else { Ok(both) }
+        if both.untested_count >= UNTESTED_MAX {
+            if !self.can_test_some_row()? {
+                let reason = both.unreadable.pop().map_or(error.message, |row| row.reason);
+                return Err(Error::new(format!(
+                    "{reason}; it fails at all rows that were tried, so mend it or them"
+                ))
+                .mendable());
+            }
+            both.untested_count = 0;
+        }
+        Ok(both)
+    }
+
+    /// Whether the condition raises no error at one of some rows near the ends of the table.
+    fn can_test_some_row(&self) -> Result<bool> {
+        let (table, parts) = (&self.relation.name, self.keys.list(|part, _| part.quoted.clone()));
+        for offset in [0, 10, 100, 1_000] {
+            for direction in ["DESC", "ASC"] {
+                let order = self.keys.list(|part, _| format!("{} {direction}", part.quoted));
+                let key = format!(
+                    "SELECT {parts} FROM {table} t ORDER BY {order} OFFSET {offset} LIMIT 1"
+                );
+                let query =
+                    format!("SELECT {} FROM {table} t WHERE ({parts}) = ({key})", self.values(&[]));
+                match self.fetch(&query, &Lists::default()) {
+                    Ok(fetched) if fetched.count > 0 => return Ok(true),
+                    Err(error) if !is_of_a_value(&error) => return Err(error.into()),
+                    Ok(_) | Err(_) => {}
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// Reads a row at which a statement has failed, without the values that cause it.
@@ -266,9 +297,11 @@ impl Reads {
         let unreadable = |reason| vec![Unreadable { key: key.clone(), reason }];
         if let Err(error) = self.try_keys(&self.values(&[]), keys)? {
             return Ok(match self.try_keys("true", keys)? {
-                Ok(_) => {
-                    Fetched { unreadable: unreadable(error.message), untested_count: 1, ..empty }
-                }
+                Ok(_) => Fetched {
+                    unreadable: unreadable(format!("--where: {error}")),
+                    untested_count: 1,
+                    ..empty
+                },
                 Err(_) if self.is_foreign(key) => empty,
                 Err(error) => Fetched { unreadable: unreadable(error.message), ..empty },
             });

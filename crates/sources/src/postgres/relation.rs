@@ -185,7 +185,13 @@ impl Relation {
             let query = format!(
                 "SELECT cardinality({vector}::real[]) {rows} AND {vector} IS NOT NULL LIMIT 1"
             );
-            match self.session.all(&query, &[])?.first().zip(column.field.vectors.as_mut()) {
+            let found = self.session.all(&query, &[]).map_err(|error| match self.condition {
+                Some(_) if !error.is_passing => {
+                    Error { message: format!("--where: {error}"), ..error }
+                }
+                _ => error,
+            })?;
+            match found.first().zip(column.field.vectors.as_mut()) {
                 Some((row, declared)) => declared.len = columns::length(row.get(0)),
                 None => {
                     let name = &column.name;
