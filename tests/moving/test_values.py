@@ -151,3 +151,18 @@ def test_a_condition_that_fails_at_many_rows_ends_no_running_sync_93(sql, line):
         sync.until(lambda: is_equal(sql))
         sql("UPDATE docs SET n = 0 WHERE id <= 60")
         sync.until(lambda: len(exported("docs")) == 140)
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "bad"),
+    [("wide", "numeric(20)", "1234567890123456769"), ("digits", "numeric", "NaN"), ("floats", "float8", "NaN")],
+)
+def test_a_row_is_left_out_if_a_rule_reads_a_value_that_would_change_93(sql, name, kind, bad):
+    sql(f"""CREATE TABLE docs (id int PRIMARY KEY, body text, org {kind}, price {kind});
+        INSERT INTO docs VALUES (1, 'a', '{bad}', 1), (2, 'a', 12.50, '{bad}'), (3, 'a', NULL, 1)""")
+    line = f"sync --from {sql.url} --table docs -c {name} --text body"
+    vicinal(f"{line} --once")
+    assert "becomes null, in: org, price" in vicinal(f"{line} --check") and len(exported(name)) == 3
+    vicinal(f"roles grant {name} read --on {name} --rows 'org is null'")
+    assert "bad row: id 1: column `org`" in vicinal(f"{line} --once") and sorted(exported(name)) == [2, 3]
+    assert "becomes null, in: price" in vicinal(f"{line} --check", 1)

@@ -5,6 +5,7 @@ mod dialing;
 mod encoding;
 
 mod columns;
+mod exactness;
 mod keys;
 mod relation;
 mod shape;

@@ -61,6 +61,14 @@ fn name_uncompared(job: &Job, target: &Target, Fitted { reads, layout, .. }: &Fi
         .iter()
         .filter(|column| column.number > 0 && (!column.is_read() || column.lacks_dimension()));
     name("the table's columns that are not copied", unread.map(|column| &*column.name).collect());
+    let converted = reads.relation.columns.iter().enumerate().filter(|(at, column)| {
+        let ours = layout.column_of(*at).and_then(|name| target.scalar_type(name));
+        column.exact_as().is_none() && ours.is_some_and(|ours| column.may_change_as(ours))
+    });
+    name(
+        "what a conversion loses, as when a number is rounded or NaN becomes null, in",
+        converted.map(|(_, column)| &*column.name).collect(),
+    );
     let declared = target.column_names();
     let own = declared
         .iter()

@@ -74,7 +74,7 @@ pub(super) async fn fit(
         .map_err(|error| job.unfit(error))?;
     check_fit(job, &reads, &layout, target).map_err(|error| job.unfit(error))?;
     let mut fitted = Fitted { reads, layout, options: read, unfed };
-    fitted.settle(job);
+    fitted.settle(job, target);
     Ok(fitted)
 }
 
@@ -163,7 +163,7 @@ fn check_fit(
 
 impl Fitted {
     /// Notes the columns that are followed, and passes over the others.
-    fn settle(&mut self, job: &mut Job) {
+    fn settle(&mut self, job: &mut Job, target: Option<&Target>) {
         let relation = Arc::get_mut(&mut self.reads.relation).expect("the sample is dropped");
         let mut origins = Vec::new();
         for (at, column) in relation.columns.iter_mut().enumerate() {
@@ -171,6 +171,9 @@ impl Fitted {
             let fed = self.layout.column_of(at);
             if let Some(ours) = self.layout.scalars.iter().find(|ours| Some(&*ours.name) == fed) {
                 altering::watch_conversion(job, column, ours.scalar);
+                if target.is_some_and(|target| target.ruled().contains(&*ours.name)) {
+                    column.demand_exactness(ours.scalar);
+                }
             }
             if let Some(unfed) = self.unfed.iter().find(|unfed| unfed.origin.name == name) {
                 origins.push(unfed.origin.clone());

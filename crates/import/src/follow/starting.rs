@@ -120,7 +120,9 @@ fn judge(job: &mut Job, slot: &Slot, target: &Target, fitted: &Fitted) -> Result
         let ours = target.scalar_type(&origin.column).map(|scalar| scalar.to_string());
         format!("{} {} from {}", origin.column, ours.unwrap_or_default(), origin.number)
     });
-    let ours = fed.chain([job.saved.owned.clone(), job.saved.origin.clone()]);
+    let exact = reads.relation.columns.iter().filter(|column| column.exact_as().is_some());
+    let exact = Vec::from_iter(exact.map(|column| format!("exact {}", column.number)));
+    let ours = fed.chain(exact.clone()).chain([job.saved.owned.clone(), job.saved.origin.clone()]);
     facts.extend(ours.map(|text| Fact { text, comes_quietly: false }));
     let policy =
         xxh3_64(format!("{} {}", job.policy() as u8, target.lenient().join(" ")).as_bytes());
@@ -146,7 +148,7 @@ fn judge(job: &mut Job, slot: &Slot, target: &Target, fitted: &Fitted) -> Result
     if hash == Some(format!("{:016x}", xxh3_64(both.as_bytes()))) {
         saved.position = position;
         saved.publication.clone_from(&publication);
-        differs = job.args.part.row_condition.is_some();
+        differs = job.args.part.row_condition.is_some() || !exact.is_empty();
     }
     if saved.position > 0 && !(position..=slot.session.log_end()?).contains(&saved.position) {
         output::note(

@@ -2,6 +2,7 @@
 
 use super::shape::shape;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use vicinal_client::proto::{self, DescribeCollectionResponse as Described};
 use vicinal_client::{
     Client, Code, Collection, CollectionSpec, Filter, FilterValue, Ids, Result, RowId, Rows,
@@ -74,6 +75,7 @@ impl Target {
             .await?;
         Ok(shape(&now.described) != shape(&self.described)
             || now.embedded != self.embedded
+            || now.ruled() != self.ruled()
             || now.lenient() != self.lenient())
     }
 
@@ -101,13 +103,15 @@ impl Target {
         self.described.spec.as_ref().is_some_and(|spec| spec.id_type() == proto::IdType::String)
     }
 
+    /// The columns that are known to decide who sees a row.
+    pub(super) fn ruled(&self) -> BTreeSet<&str> {
+        let ruled = self.sync.iter().flat_map(|sync| &sync.ruled_columns);
+        ruled.map(String::as_str).chain(self.shard_key()).collect()
+    }
+
     /// Whether a column may decide who sees a row.
     pub(super) fn is_guarded(&self, name: &str) -> bool {
-        self.shard_key() == Some(name)
-            || self
-                .sync
-                .as_ref()
-                .is_none_or(|sync| sync.ruled_columns.iter().any(|ruled| ruled == name))
+        self.sync.is_none() || self.ruled().contains(name)
     }
 
     /// Whether a column holds vectors, or texts for an index or a model.
@@ -187,10 +191,7 @@ impl Target {
     /// All rows with their tenants and these columns.
     pub(super) fn scroll(&self, columns: &[String]) -> Scroll {
         let names = columns.iter().map(String::as_str).chain(self.shard_key());
-        self.collection
-            .scroll()
-            .columns(std::collections::BTreeSet::from_iter(names))
-            .page_rows(PAGE_ROWS)
+        self.collection.scroll().columns(BTreeSet::from_iter(names)).page_rows(PAGE_ROWS)
     }
 
     /// The shard key, if it is a part of a [`Key`].

@@ -52,6 +52,7 @@ pub struct Column {
     /// What is selected. It has a cast, so that a changed type cannot be misread.
     pub(super) selected: String,
     pub(super) wire: Wire,
+    pub(super) exact_as: Option<ScalarType>,
 }
 
 /// The binary form of what is selected.
@@ -85,6 +86,7 @@ impl Column {
             spelled: String::new(),
             selected: NULL.to_owned(),
             wire: Wire::Text,
+            exact_as: None,
         }
     }
 
@@ -238,6 +240,7 @@ fn scalar(row: &Row) -> Column {
         spelled: row.get("spelled"),
         selected,
         wire,
+        exact_as: None,
     }
 }
 

@@ -121,7 +121,8 @@ impl Table for Rows {
         let Some(bytes) = self.record.as_ref().and_then(|record| record.get(field)) else {
             return Cell::Null;
         };
-        let cell = self.relation.columns[field].wire.cell(bytes, &self.swapped[field]);
+        let column = &self.relation.columns[field];
+        let cell = column.wire.cell(bytes, &self.swapped[field]).map(|cell| column.exact(cell));
         cell.unwrap_or_else(|| {
             Cell::Broken("the value is beyond what its type holds here".to_owned())
         })
