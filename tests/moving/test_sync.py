@@ -209,3 +209,20 @@ def test_a_column_stays_left_out_under_another_name(sql):
     sql("ALTER TABLE docs DROP note; ALTER TABLE docs RENAME secret TO note")
     vicinal(line)
     assert exported("docs") == {1: {"body": "a", "note": None}}
+
+
+def test_a_name_that_is_used_again_changes_no_source_silently_93(sql):
+    sql("""CREATE TABLE docs (id int PRIMARY KEY, body text, acl text);
+        INSERT INTO docs VALUES (1, 'a', 'secret')""")
+    line = f"sync --from {sql.url} --table docs -c reused --text body --once"
+    vicinal(line)
+    vicinal("roles grant reused read --on reused --rows 'acl is null'")
+    sql("ALTER TABLE docs RENAME body TO words; ALTER TABLE docs RENAME acl TO owner")
+    vicinal(line)
+    sql("ALTER TABLE docs ADD body text DEFAULT 'b'")
+    assert "another column is now called `body`" in vicinal(line)
+    sql("ALTER TABLE docs ADD acl text")
+    assert "another column is now called `acl`" in vicinal(line, 1)
+    assert exported("reused") == {1: {"body": "b", "acl": "secret"}}
+    sql("UPDATE docs SET acl = 'new'; ALTER TABLE docs DROP owner")
+    assert "new column `acl`" in vicinal(line) and exported("reused")[1]["acl"] == "new"

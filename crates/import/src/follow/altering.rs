@@ -27,9 +27,9 @@ pub(super) fn restore_names(
 ) -> Result<(), End> {
     let declared = target.column_names();
     let origins = job.saved.origins.clone();
-    for Origin { column, name, number, .. } in
-        origins.iter().filter(|origin| declared.contains(&origin.column))
-    {
+    for origin in origins.iter().filter(|origin| declared.contains(&origin.column)) {
+        let Origin { column, name, number, .. } = origin;
+        watch_source(job, relation, target, origin)?;
         let has = |name: &str| relation.columns.iter().any(|own| own.field.name == name);
         if has(name) || has(job.args.column.old_name(column)) {
             continue;
@@ -54,6 +54,37 @@ pub(super) fn restore_names(
             return Err(End::Unfit(lost(relation, column)));
         }
     }
+    Ok(())
+}
+
+/// Says so if another column has taken the name of a source, and so replaces it.
+fn watch_source(
+    job: &mut Job,
+    relation: &Relation,
+    target: &Target,
+    origin: &Origin,
+) -> Result<(), End> {
+    let Origin { column, name, number, .. } = origin;
+    let is_heir = |own: &Column| own.field.name == *name && own.number != *number;
+    let former = relation.columns.iter().find(|own| *number > 0 && own.number == *number);
+    let is_chosen =
+        former.is_some_and(|former| former.field.name == job.args.column.old_name(column));
+    if job.saved.table != relation.oid || is_chosen || !relation.columns.iter().any(is_heir) {
+        return Ok(());
+    }
+    let Some(Column { name: renamed, .. }) = former else {
+        job.say_once(&format!("the table has a new column `{name}`, which now gives `{column}`"));
+        return Ok(());
+    };
+    let change = format!(
+        "`{column}` came from the column that is now called `{renamed}`, and another column is now called `{name}`"
+    );
+    if target.is_guarded(column) && !job.overwrites {
+        return Err(End::Unfit(Error::new(format!(
+            "{change}; the shard key or a row rule may use it, so rename the new column, or fill it and then drop `{renamed}` or start once with --overwrite"
+        ))));
+    }
+    job.say_once(&format!("{change}, which gives it from now on"));
     Ok(())
 }
 
