@@ -1,5 +1,6 @@
 """Neither one value nor the model stops the other changes."""
 
+import time
 from urllib.request import urlopen
 
 import psycopg
@@ -166,3 +167,34 @@ def test_a_row_is_left_out_if_a_rule_reads_a_value_that_would_change_93(sql, nam
     vicinal(f"roles grant {name} read --on {name} --rows 'org is null'")
     assert "bad row: id 1: column `org`" in vicinal(f"{line} --once") and sorted(exported(name)) == [2, 3]
     assert "becomes null, in: price" in vicinal(f"{line} --check", 1)
+
+
+def test_a_failing_model_is_named_at_once_and_holds_up_no_other_text_93(sql, line, model, monkeypatch):
+    # This server repeats a call of its model, as by default.
+    monkeypatch.setenv("VICINAL_ADDRESS", "")
+    settings = {"MODELS__MINI__URL": f"http://{model.host}/v1", "MODELS__MINI__MODEL": "mini"}
+    with (
+        serving(SEARCH__PROFILE_MACHINE="false", STORAGE__DISK_RESERVE_BYTES="1048576", **settings),
+        started(line) as sync,
+    ):
+        sync.says("following")
+        sync.until(lambda: is_equal(sql))
+        began = time.monotonic()
+        sql("UPDATE docs SET body = CASE id WHEN 7 THEN 'fatal' ELSE body || ' anew' END")
+        sync.says("waiting: model")
+        sync.says("no embedding: id 7")
+        sync.until(lambda: [key for key, row in exported("docs").items() if not row["vector"]] == [7])
+        assert time.monotonic() - began < 45
+
+
+def test_a_silent_model_is_named_and_holds_up_no_later_text_93(sql, line, model):
+    model.held = "text held"
+    with started(line) as sync:
+        sql("UPDATE docs SET body = 'text held' WHERE id = 1")
+        sync.until(lambda: model.is_holding)
+        sql("UPDATE docs SET body = 'text later' WHERE id = 2")
+        sync.until(lambda: "text later" in model.texts)
+        sync.says("1 failure (model mini)")
+        model.held = None
+        sync.until(lambda: is_equal(sql))
+    assert model.texts[50:] == ["text later", "text held"]

@@ -18,6 +18,7 @@ mod target;
 
 mod filling;
 mod flaws;
+mod flights;
 mod recall;
 mod suspects;
 mod writing;

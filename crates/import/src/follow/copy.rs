@@ -12,7 +12,7 @@ use indicatif::ProgressBar;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use vicinal_client::{Client, Scroll};
+use vicinal_client::{Client, Retry, Scroll};
 use vicinal_files::ChunkSize;
 use vicinal_sources::Error;
 use vicinal_sources::postgres::{Cursor, Key, Page, Reads};
@@ -228,10 +228,15 @@ async fn fillings(
         let waits = job.waits_for(&format!("model {}", embedded.model));
         let at_limit = waits.clone();
         let builder = job.connection.builder().map_err(Error::new)?;
-        let builder = builder.wait_for_models(move |error, asked| {
-            at_limit.begin(error);
-            asked
-        });
+        // A running sync repeats a call itself, in parts.
+        let builder = if waits.goes_on { builder.retry(Retry::NEVER) } else { builder };
+        let at_retry = waits.clone();
+        let builder = builder.on_retry(move |error, _| at_retry.begin(error)).wait_for_models(
+            move |error, asked| {
+                at_limit.begin(error);
+                asked
+            },
+        );
         let client =
             builder.connect(&job.connection.address).await?.with_timeout(Some(FILLING_TIMEOUT));
         all.push(Arc::new(Filling {

@@ -3,6 +3,7 @@
 //! The collection itself is the list of what is owed. Keys are kept only so that fresh texts come first.
 
 use super::flaws::{Flaw, Flaws, Lack, Policy};
+use super::flights::{Flights, Landing};
 use super::patience::{PAUSE, Waits};
 use super::suspects::{Call, Suspects, Verdict};
 use super::target::{Embedded, Target};
@@ -19,6 +20,12 @@ const CALL_ROWS: usize = 256;
 
 /// The calls at once.
 const CALLS: usize = 4;
+
+/// A round waits so long for its calls. A model that fails takes seconds, since the server tries it again.
+const LINGER: Duration = Duration::from_secs(1);
+
+/// So many calls may go on beside those of the next round.
+const LATE_CALLS_MAX: usize = 2;
 
 /// Beyond so many fresh keys, the collection is searched for rows without a vector.
 const KEYS_MAX: usize = 20_000;
@@ -60,6 +67,22 @@ struct Progress<'a> {
     suspects: Suspects,
     /// The earliest first.
     culprits: VecDeque<Culprit>,
+    flights: Flights,
+    /// The calls so far that have failed.
+    failures: u64,
+    milestone: Option<Milestone>,
+}
+
+/// All rows that were written before a time are in the calls before a number.
+struct Milestone {
+    time_us: u64,
+    flight: u64,
+}
+
+impl Progress<'_> {
+    fn has_doubts(&self) -> bool {
+        !self.suspects.is_empty() || self.flights.has_repeat()
+    }
 }
 
 struct Culprit {
@@ -128,12 +151,15 @@ impl Filling {
         let mut progress = Progress::default();
         loop {
             match self.round(&mut progress).await {
-                Ok(()) if progress.suspects.is_empty() => self.waits.end(),
+                Ok(()) if !progress.has_doubts() && !progress.flights.has_overdue() => {
+                    self.waits.end()
+                }
                 Ok(()) => {}
                 Err(error) if !self.waits.goes_on => return error,
                 Err(error) => {
                     self.waits.begin(error);
                     progress.search = None;
+                    progress.milestone = None;
                     self.add_unlisted();
                     tokio::time::sleep(PAUSE).await;
                 }
@@ -141,22 +167,28 @@ impl Filling {
         }
     }
 
-    async fn round<'a>(&'a self, progress: &mut Progress<'a>) -> Result<()> {
+    async fn round<'a>(self: &'a Arc<Self>, progress: &mut Progress<'a>) -> Result<()> {
         let began_us = SystemClock.unix_micros();
         let successes = progress.suspects.successes;
+        while progress.flights.count() > 0 && self.land(progress).await? {}
         let keys = self.next_keys(progress).await?;
-        let repeats = progress.suspects.take_next();
-        if !repeats.is_empty() && self.make(repeats, progress).await? {
-            // The model is back, and whole calls are cheaper.
-            progress.suspects = Suspects::default();
-            self.add_unlisted();
-        }
         for group in keys.chunks(CALLS * CALL_ROWS) {
+            let failures = progress.failures;
             let calls =
                 group.chunks(CALL_ROWS).map(|keys| Call { keys: keys.to_vec(), failed_at: None });
-            if !self.make(calls.collect(), progress).await? && keys.len() > group.len() {
+            self.make(calls.collect(), progress).await?;
+            if progress.failures > failures && keys.len() > group.len() {
                 self.add_unlisted();
                 break;
+            }
+        }
+        if !progress.flights.has_repeat() && !progress.suspects.is_empty() {
+            let failures = progress.failures;
+            self.make(progress.suspects.take_next(), progress).await?;
+            if progress.failures == failures && !progress.flights.has_repeat() {
+                // The model is back, and whole calls are cheaper.
+                progress.suspects = Suspects::default();
+                self.add_unlisted();
             }
         }
         if let Some(Culprit { key, .. }) =
@@ -165,11 +197,21 @@ impl Filling {
             self.flaws.replace(Lack::Embedding, [&key], &[]);
             self.add(std::iter::once(key));
         }
-        if !progress.suspects.is_empty() && progress.suspects.successes == successes {
-            tokio::time::sleep(PAUSE).await;
-        } else if progress.suspects.is_empty() && progress.search.is_none() && self.owed().is_listed
+        let is_listed = progress.search.is_none() && self.owed().is_listed;
+        if progress.has_doubts() || !is_listed {
+            progress.milestone = None;
+        } else {
+            let now = Milestone { time_us: began_us, flight: progress.flights.next };
+            progress.milestone.get_or_insert(now);
+        }
+        if let Some(reached) =
+            progress.milestone.take_if(|of| !progress.flights.has_any(..of.flight))
         {
-            self.owed().done_us = began_us;
+            self.owed().done_us = reached.time_us;
+        }
+        if progress.has_doubts() && progress.suspects.successes == successes {
+            tokio::time::sleep(PAUSE).await;
+        } else if !progress.has_doubts() && is_listed {
             tokio::time::sleep(REST).await;
         }
         Ok(())
@@ -188,38 +230,66 @@ impl Filling {
                 None => progress.search = None,
             }
         }
+        let mut keys = Vec::from_iter(keys);
+        // A text that is in two calls would be paid twice.
+        while progress.flights.has_one_of(&keys) {
+            self.land(progress).await?;
+        }
         let suspected = progress.suspects.keys();
-        Ok(keys.into_iter().filter(|key| !suspected.contains(key)).collect())
+        keys.retain(|key| !suspected.contains(key));
+        Ok(keys)
     }
 
-    /// Makes calls at once. Returns whether all have succeeded.
-    async fn make(&self, calls: Vec<Call>, progress: &mut Progress<'_>) -> Result<bool> {
-        let fills = Vec::from_iter(calls.iter().map(|call| self.fill(&call.keys)));
-        let outcomes = futures_util::future::join_all(fills).await;
-        let is_whole = outcomes.iter().all(Result::is_ok);
-        progress.suspects.successes +=
-            outcomes.iter().flatten().filter(|rows| **rows > 0).count() as u64;
-        for (call, outcome) in calls.into_iter().zip(outcomes) {
-            let Err(error) = outcome else { continue };
-            if !self.waits.goes_on {
-                return Err(error);
+    /// Makes calls at once, and waits for all but a few late ones.
+    async fn make(self: &Arc<Self>, calls: Vec<Call>, progress: &mut Progress<'_>) -> Result<()> {
+        let (first, end) = (progress.flights.next, SystemClock.now() + LINGER);
+        for call in calls {
+            let (filling, keys) = (Arc::clone(self), call.keys.clone());
+            progress.flights.start(call, async move { filling.fill(&keys).await });
+        }
+        while progress.flights.count() > LATE_CALLS_MAX
+            || progress.flights.has_any(first..) && SystemClock.now() < end
+        {
+            self.land(progress).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes in the end of one call. False if none ends soon.
+    async fn land(&self, progress: &mut Progress<'_>) -> Result<bool> {
+        let Some(Landing { call, outcome }) = progress.flights.land(REST).await else {
+            if progress.flights.has_overdue() && !progress.has_doubts() {
+                self.waits.begin(format_args!(
+                    "model `{}` is long in answering a call",
+                    self.embedded.model
+                ));
             }
-            self.waits.begin(&error);
-            match progress.suspects.add(call) {
-                Verdict::Kept => {}
-                Verdict::Forgotten => self.add_unlisted(),
-                Verdict::Culprit(key) => {
-                    let reason = format!("the model fails at its text, and takes others: {error}");
-                    self.flaws.replace(
-                        Lack::Embedding,
-                        [],
-                        &[Flaw { key: key.clone(), lack: Lack::Embedding, reason }],
-                    );
-                    progress.culprits.push_back(Culprit { key, due: SystemClock.now() + RETRY });
-                }
+            return Ok(false);
+        };
+        let error = match outcome {
+            Ok(rows) => {
+                progress.suspects.successes += u64::from(rows > 0);
+                return Ok(true);
+            }
+            Err(error) if !self.waits.goes_on => return Err(error),
+            Err(error) => error,
+        };
+        progress.failures += 1;
+        self.waits.begin(&error);
+        match progress.suspects.add(call) {
+            Verdict::Kept => {}
+            Verdict::Forgotten => self.add_unlisted(),
+            Verdict::Culprit(key) => {
+                let reason = format!("the model fails at its text, and takes others: {error}");
+                self.flaws.replace(
+                    Lack::Embedding,
+                    [],
+                    &[Flaw { key: key.clone(), lack: Lack::Embedding, reason }],
+                );
+                progress.culprits.push_back(Culprit { key, due: SystemClock.now() + RETRY });
             }
         }
-        Ok(is_whole)
+        Ok(true)
     }
 
     /// Returns the rows that have got their vector.

@@ -1,10 +1,13 @@
-//! Tells a text at which a model fails from an outage, by halving the calls that have failed.
+//! Tells a text at which a model fails from an outage, by splitting the calls that have failed.
 
 use std::collections::{HashSet, VecDeque};
 use vicinal_sources::postgres::Key;
 
 /// Further calls are not kept. A search finds their rows again.
 const CALLS_MAX: usize = 32;
+
+/// The parts of a call that has failed. Each failure takes seconds, so halves would need too many steps.
+const PARTS: usize = 8;
 
 #[derive(Default)]
 pub(super) struct Suspects {
@@ -37,11 +40,11 @@ impl Suspects {
         self.calls.iter().flat_map(|call| &call.keys).collect()
     }
 
-    /// The halves of the first.
+    /// The parts of the first.
     pub(super) fn take_next(&mut self) -> Vec<Call> {
         let Some(Call { keys, failed_at }) = self.calls.pop_front() else { return Vec::new() };
-        keys.chunks(keys.len().div_ceil(2))
-            .map(|half| Call { keys: half.to_vec(), failed_at })
+        keys.chunks(keys.len().div_ceil(PARTS))
+            .map(|part| Call { keys: part.to_vec(), failed_at })
             .collect()
     }
 
