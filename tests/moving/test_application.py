@@ -2,6 +2,7 @@
 
 import os
 import random
+import signal
 import threading
 import time
 import zlib
@@ -58,6 +59,30 @@ def test_no_lock_waits_for_the_model(sql, model, command):
         model.held = None
         process.ended(0)
     assert is_equal(sql)
+
+
+@pytest.mark.parametrize("moment", ["before the rows", "among the rows"])
+def test_no_lock_of_an_import_waits_for_vicinal_93(sql, server, moment):
+    sql("""CREATE TABLE docs (id int PRIMARY KEY, v vector(1), body text);
+        INSERT INTO docs SELECT n, ARRAY[n], repeat('x', 9000) || n FROM generate_series(1, 6000) n""")
+    sql("""CREATE OR REPLACE FUNCTION gate(id int, at text) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN
+        IF id = 2000 AND current_query() ~ at THEN PERFORM pg_advisory_xact_lock_shared(1); END IF; RETURN true; END $$""")
+    statement = "count" if moment == "before the rows" else "LIMIT ALL"
+    # The import waits within that statement until the server is frozen.
+    with psycopg.connect(sql.url, autocommit=True) as keeper:
+        keeper.execute("SELECT pg_advisory_lock(1)")
+        # The pattern must not match itself.
+        where = f"gate(id, '{statement[:-1]}[{statement[-1]}]')"
+        with started(f'import -c docs {sql.url} --table docs --where "{where}"') as load:
+            load.until(lambda: sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'advisory'"))
+            server.running.send_signal(signal.SIGSTOP)
+            try:
+                keeper.execute("SELECT pg_advisory_unlock(1)")
+                sql("SET lock_timeout = '15s'; ALTER TABLE docs ADD x int; UPDATE docs SET v = '[0]'")
+            finally:
+                server.running.send_signal(signal.SIGCONT)
+            load.ended(0)
+    assert {key: row["v"] for key, row in exported("docs").items()} == {n: [n] for n in range(1, 6001)}
 
 
 def test_postgres_shuts_down_while_changes_are_unconfirmed(sql, line, model):

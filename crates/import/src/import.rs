@@ -223,6 +223,7 @@ fn options_of(args: &Args) -> Result<Options, Failure> {
         in_flight: args.in_flight as usize,
         rate: args.rate,
         wait_indexed: args.wait_indexed,
+        is_last_pass: Default::default(),
     })
 }
 

@@ -86,6 +86,11 @@ impl<T> Pages<T> {
 }
 
 impl<T> Sender<T> {
+    /// Waits until a page can be sent at once, or the reader is gone.
+    pub(crate) async fn room(&self) {
+        drop(self.0.reserve().await);
+    }
+
     pub(crate) async fn send(&self, page: Vec<T>) -> Result<()> {
         self.0.send(page).await.map_err(|_| Error::new("the reader has all that it wants"))
     }

@@ -5,6 +5,7 @@ use super::options::{Mode, Options};
 use super::writing::Loaded;
 use crate::file_flags::FileArgs;
 use crate::table_flags::PartArgs;
+use std::sync::Arc;
 use vicinal_client::{Client, ScalarType};
 use vicinal_files::Source;
 use vicinal_sources::postgres::{Pace, Postgres, Relation, Wanted};
@@ -90,9 +91,10 @@ impl Job<'_> {
         let described = client.collection(&self.target.collection).describe().await;
         let has_model = self.options.choices.embed.is_some()
             || described.is_ok_and(|of| !of.embeddings.is_empty());
-        match has_model || self.options.rate.is_some() {
-            true => Pace::Slow { rows_max: self.files.limit.unwrap_or(u64::MAX) },
-            false => Pace::Fast,
+        Pace {
+            is_slow: has_model || self.options.rate.is_some(),
+            rows_max: self.files.limit.unwrap_or(u64::MAX),
+            is_last_pass: Arc::clone(&self.options.is_last_pass),
         }
     }
 

@@ -7,6 +7,7 @@ use super::preparation::{create, existing, lay_out, survey};
 use super::text_index;
 use super::writing::{Destination, Loaded, Writing};
 use indicatif::ProgressBar;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use vicinal_client::{Client, Collection, FlushUntil, vector_type};
@@ -107,6 +108,7 @@ async fn send(
     let (layout, repeats) = laid_out?;
     let (notes, total, size) =
         (source.notes(), source.rows(), chunk_size(existing.as_ref(), &layout, options)?);
+    options.is_last_pass.store(true, Ordering::SeqCst);
     let mut feed = Feed::start(Reader::new(source, layout.clone(), repeats), size, bad)?;
     // Files that fail in their first rows leave no collection behind.
     feed.check_any_good().await?;

@@ -2,6 +2,8 @@
 
 use super::tiering::TierArgs;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use vicinal_client::Filter;
 use vicinal_files::{Choices, ChunkSize};
 use vicinal_types::{Replication, limits};
@@ -31,6 +33,8 @@ pub(crate) struct Options {
     /// Rows per second; `None` for no limit.
     pub(crate) rate: Option<u32>,
     pub(crate) wait_indexed: bool,
+    /// The load sets it before it reads the rows that it sends. A source may let go of its snapshot after these.
+    pub(crate) is_last_pass: Arc<AtomicBool>,
 }
 
 /// The effect on rows whose ids exist.
@@ -76,6 +80,7 @@ impl Default for Options {
             in_flight: 4,
             rate: None,
             wait_indexed: false,
+            is_last_pass: Arc::default(),
         }
     }
 }

@@ -138,12 +138,6 @@ impl Postgres {
         ))
     }
 
-    pub(super) fn end_snapshot(&self) -> Result<()> {
-        self.run("COMMIT")?;
-        self.has_snapshot.store(false, Ordering::Relaxed);
-        Ok(())
-    }
-
     pub(super) fn run(&self, statements: &str) -> Result<()> {
         Ok(self.transaction(async |client| client.batch_execute(statements).await)?)
     }

@@ -28,8 +28,13 @@ impl Spooling {
         self.0.write_all(value.unwrap_or_default())
     }
 
-    pub(super) fn finish(self) -> io::Result<Spool> {
-        Ok(Spool { file: Arc::new(self.0.into_inner()?), offset: 0 })
+    pub(super) fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+
+    /// All that was flushed.
+    pub(super) fn written(&self) -> io::Result<Spool> {
+        Ok(Spool { file: Arc::new(self.0.get_ref().try_clone()?), offset: 0 })
     }
 }
 
@@ -69,7 +74,8 @@ mod tests {
         let row = vec![None, Some(Vec::new()), Some(vec![7; 20_000])];
         let mut spooling = Spooling::new().unwrap();
         row.iter().for_each(|value| spooling.push(value.as_deref()).unwrap());
-        let spool = spooling.finish().unwrap();
+        spooling.flush().unwrap();
+        let spool = spooling.written().unwrap();
         for mut pass in [spool.clone(), spool].map(BufReader::new) {
             assert_eq!(next_row(&mut pass, 3).unwrap().as_ref(), Some(&row));
             assert_eq!(next_row(&mut pass, 3).unwrap(), None);
