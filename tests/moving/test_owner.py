@@ -109,3 +109,9 @@ def test_a_running_sync_waits_for_a_new_key_93(sql, line, monkeypatch):
             Path("new").replace("old")
             sql("DELETE FROM docs WHERE id > 1")
             sync.until(lambda: list(exported("docs")) == [1])
+
+
+def test_a_sync_goes_on_under_the_new_name_of_its_collection_93(sql, line):
+    vicinal("rename -c docs moved")
+    assert "new name with -c" in vicinal(f"{line} --once", 1)
+    assert "comparing" not in vicinal(f"{line.replace('-c docs', '-c moved')} --once")

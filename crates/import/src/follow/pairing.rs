@@ -113,7 +113,7 @@ impl Pair {
                 "the collection has rows that this sync has not written; --overwrite makes it equal to the table, and deletes its other rows".to_owned()
             }
             None if saved.is_established() || self.slot.position()?.is_some() => {
-                "the collection of this sync is gone; check --address, or copy the table anew with --overwrite".to_owned()
+                "the collection of this sync is gone; if it was renamed, give its new name with -c; else check --address, or copy the table anew with --overwrite".to_owned()
             }
             Some(_) | None => return Ok(()),
         }))
