@@ -220,3 +220,15 @@ def test_rows_that_grow_are_read_in_smaller_pages(sql):
     assert "in step: 120 rows written" in vicinal(line)
     sql("UPDATE docs SET v = '[2]'")
     assert "in step: 120 rows written, 0 deleted" in vicinal(line)
+
+
+def test_a_read_only_owner_and_a_lack_of_slots_get_their_statements_93(sql):
+    sql("""CREATE ROLE careful LOGIN SUPERUSER PASSWORD 'x'; ALTER ROLE careful SET default_transaction_read_only = on;
+        CREATE TABLE docs (id int PRIMARY KEY, body text); INSERT INTO docs VALUES (1, 'a')""")
+    sql("SELECT pg_create_physical_replication_slot('other' || n) FROM generate_series(1, 10) n")
+    line = f"sync --from {sql.url.replace('postgres@', 'careful:x@')} --table docs -c docs --text body --once"
+    said = vicinal(line, 1)
+    assert "max_replication_slots = 11" in said and "keeps the log" not in said
+    sql(re.findall("CREATE PUBLICATION [^;]+", said)[0])
+    sql("SELECT pg_drop_replication_slot('other1')")
+    assert "in step: 1 rows written" in vicinal(line)

@@ -66,7 +66,9 @@ pub fn run(mut job: Job) -> Result<(), Failure> {
                     }
                 }
                 Err(End::Failed(error) | End::Unfit(error)) => {
-                    if !job.saved.slot.is_empty() && ![Aim::Check, Aim::Remove].contains(&job.aim) {
+                    if ![Aim::Check, Aim::Remove].contains(&job.aim)
+                        && starting::may_have_slot(&mut job)
+                    {
                         output::note(format_args!(
                             "slot {} keeps the log of Postgres until the sync runs again; --remove drops it",
                             job.saved.slot

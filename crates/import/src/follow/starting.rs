@@ -11,8 +11,9 @@ use super::saved::Saved;
 use super::shape::{shape, spell_names};
 use super::target::Target;
 use crate::import::{self, Options};
+use std::sync::Arc;
 use vicinal_sources::Error;
-use vicinal_sources::postgres::{Fact, Replication, Slot};
+use vicinal_sources::postgres::{Fact, Postgres, Replication, Slot};
 use vicinal_terminal::output;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -60,6 +61,13 @@ pub(super) fn bound_slot(job: &mut Job) -> Result<(), Error> {
     let is_due = job.saved.position > 0
         && slot.position()?.is_some_and(|position| end > position + UNFIT_LOG_BYTES_MAX);
     if is_due { slot.advance(end) } else { Ok(()) }
+}
+
+/// A sync that has failed before it has followed may have chosen only the name.
+pub(super) fn may_have_slot(job: &mut Job) -> bool {
+    let name = job.saved.slot.clone();
+    let exists = |session: Arc<Postgres>| Ok(Slot::names(&session)?.contains(&name));
+    job.saved.is_established() || !name.is_empty() && job.connect().and_then(exists).unwrap_or(true)
 }
 
 async fn create(job: &mut Job, pair: Pair) -> Result<(), End> {

@@ -1,6 +1,6 @@
 //! What a sync needs of Postgres, each with the statement that grants it.
 
-use super::connection::oid;
+use super::connection::{oid, text};
 use super::relation::Relation;
 use super::shape::TREE;
 use crate::error::{Error, Result};
@@ -35,7 +35,13 @@ const NEEDS: &str = ", release AS (SELECT current_setting('server_version_num'):
 
 const MAY_PUBLISH: &str = "
     SELECT pg_has_role(relowner, 'USAGE') AND has_database_privilege(current_database(), 'CREATE')
+        AND NOT current_setting('transaction_read_only')::bool
     FROM pg_class WHERE oid = $1";
+
+/// The setting that makes room for the slot `$1`, if that is missing and all are in use.
+const SLOTS_NEEDED: &str = "
+    SELECT count(*) + 1 FROM pg_replication_slots
+    HAVING count(*) >= current_setting('max_replication_slots')::int AND count(*) FILTER (WHERE slot_name = $1) = 0";
 
 /// Whether Postgres refuses to update the table, or a partition, for as long as it is published.
 pub(super) const BLOCKS_WRITES: &str = "
@@ -45,10 +51,14 @@ pub(super) const BLOCKS_WRITES: &str = "
             AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END) END)";
 
 /// Fails with all that is lacking. `publishing` makes the publication, if there is none yet.
-pub(super) fn check(relation: &Relation, publishing: Option<&str>) -> Result<()> {
+pub(super) fn check(relation: &Relation, slot: &str, publishing: Option<&str>) -> Result<()> {
     let Relation { session, name, .. } = relation;
     let rows = session.all(&format!("{TREE}{NEEDS}"), &[oid(&relation.oid)])?;
     let mut lacking = Vec::from_iter(rows.iter().filter_map(|row| row.get::<_, Option<String>>(0)));
+    if let Some(row) = session.all(SLOTS_NEEDED, &[text(&slot)])?.first() {
+        let count: i64 = row.get(0);
+        lacking.push(format!("A free slot, by dropping one, or by this and a restart: ALTER SYSTEM SET max_replication_slots = {count};"));
+    }
     if let Some(statements) = publishing
         && !session.holds(MAY_PUBLISH, &[oid(&relation.oid)])?
     {

@@ -78,7 +78,7 @@ impl Slot {
 
     /// Fails with all that Postgres lacks, and the statements that grant it. It changes nothing.
     pub fn check_needs(&self, relation: &Relation) -> Result<()> {
-        needs::check(relation, self.publishing(relation)?.as_deref())
+        needs::check(relation, &self.name, self.publishing(relation)?.as_deref())
     }
 
     /// Publishes the table unless that is done, and returns its [`publication`](Self::publication).
