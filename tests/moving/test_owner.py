@@ -42,7 +42,11 @@ def test_a_former_owners_late_write_changes_nothing(sql, line, model, flags):
         model.held = None
         until(lambda: "text first" in model.texts)
         first.running.send_signal(signal.SIGCONT)
-        assert "belongs to another sync" in first.ended(1) or not flags
+        if flags:
+            assert "belongs to another sync" in first.ended(1)
+        else:
+            # It fails at its lost stream, or first hears of the other, and then takes over and catches up.
+            until(lambda: first.running.poll() is not None)
     assert exported("docs") == rows and is_equal(sql)
 
 
