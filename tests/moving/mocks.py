@@ -118,6 +118,7 @@ class Model(Mock):
         # Calls with this text wait until it is another.
         self.held: str | None = None
         self.is_holding = False
+        self.fatal_count = 0
 
     def answer(self, route: str, body: Any, key: str | None) -> tuple[int, object]:
         texts = body["input"]
@@ -126,6 +127,7 @@ class Model(Mock):
             self.is_holding = True
             time.sleep(0.02)
         if "fatal" in texts:
+            self.fatal_count += 1
             return 500, {}
         if self.is_down or "poison" in texts:
             return 503 if self.is_down else 400, {"error": {"message": "no"}}

@@ -1,6 +1,5 @@
 """Neither one value nor the model stops the other changes."""
 
-import time
 from urllib.request import urlopen
 
 import psycopg
@@ -170,21 +169,23 @@ def test_a_row_is_left_out_if_a_rule_reads_a_value_that_would_change_93(sql, nam
 
 
 def test_a_failing_model_is_named_at_once_and_holds_up_no_other_text_93(sql, line, model, monkeypatch):
-    # This server repeats a call of its model, as by default.
+    # This server repeats a call of its model.
     monkeypatch.setenv("VICINAL_ADDRESS", "")
+    attempts = 3
     settings = {"MODELS__MINI__URL": f"http://{model.host}/v1", "MODELS__MINI__MODEL": "mini"}
+    settings["MODELS__MINI__ATTEMPTS"] = str(attempts)
     with (
         serving(SEARCH__PROFILE_MACHINE="false", STORAGE__DISK_RESERVE_BYTES="1048576", **settings),
         started(line) as sync,
     ):
         sync.says("following")
         sync.until(lambda: is_equal(sql))
-        began = time.monotonic()
         sql("UPDATE docs SET body = CASE id WHEN 7 THEN 'fatal' ELSE body || ' anew' END")
         sync.says("waiting: model")
         sync.says("no embedding: id 7")
         sync.until(lambda: [key for key, row in exported("docs").items() if not row["vector"]] == [7])
-        assert time.monotonic() - began < 45
+        # Each call that fails costs seconds. The 50 texts need three: all, seven and one.
+        assert model.fatal_count <= 8 * attempts
 
 
 def test_a_silent_model_is_named_and_holds_up_no_later_text_93(sql, line, model):
