@@ -15,7 +15,7 @@ const messages = new Set(blocks("message").map(([, name]) => name));
 
 /** @param {string} type @param {boolean} isWire */
 function typeOf(type, isWire) {
-  if (/int64$/.test(type)) return isWire ? "string" : "number";
+  if (/(int|fixed)64$/.test(type)) return isWire ? "string" : "number";
   if (/^(u?int32|float|double)$/.test(type)) return "number";
   return { bool: "boolean", bytes: "string" }[type] ?? type;
 }
