@@ -35,7 +35,11 @@ pub(super) fn print(role: &StandbyRole) -> Result<(), Failure> {
         output::sentence(format_args!(
             "This server was promoted at {promoted}. It takes writes, and none of a sync."
         ))?;
-        return losses(role).into_iter().try_for_each(output::sentence);
+        let losses = losses(role);
+        if !losses.is_empty() {
+            output::sentence("The following held at that time, and is not checked again:")?;
+        }
+        return losses.into_iter().try_for_each(output::sentence);
     }
     output::sentence(summary(role))?;
     let Some(progress) = role.progress.as_ref().filter(|_| !role.source_id.is_empty()) else {

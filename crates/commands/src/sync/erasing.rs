@@ -116,7 +116,13 @@ async fn name_others(standby: &Site, place: &Place, erased: EraseResponse) -> Re
     collections.extend(kept.map(|other| format!("{}/{}", place.database, other.name)));
     let collections = collections.iter().map(|name| format!("collection `{name}`"));
     for other in collections.chain(erased.snapshots.iter().map(|id| format!("snapshot `{id}`"))) {
-        output::note(format_args!("{place}: {other} may still have the rows"));
+        let is_unfinished = other.contains(".partial-");
+        let later = if is_unfinished {
+            "; it drops `.partial-N` from its name once it is whole"
+        } else {
+            ""
+        };
+        output::note(format_args!("{place}: {other} may still have the rows{later}"));
     }
     erased.warnings.iter().for_each(|text| output::note(format_args!("{place}: warning: {text}")));
     Ok(())

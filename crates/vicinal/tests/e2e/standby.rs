@@ -294,3 +294,28 @@ fn a_key_with_a_row_rule_is_refused_and_a_narrow_one_is_named() {
     pair.sync(&format!("--once --from-key-file {key}"), &[]);
     pair.sync(&format!("--check --from-key-file {key}"), &["2 rows equal", "key may not read"]);
 }
+
+#[test]
+fn a_check_claims_nothing_about_collections_that_a_key_may_not_read() {
+    let pair = Pair::start();
+    load_expired(&pair.primary, pair.folder.path(), "");
+    pair.run("clone -c brief --into unseen");
+    pair.sync("--once", &[]);
+    let keys_of = |server: &Server, site: &str| {
+        let [root, narrow] = ["root", "narrow"].map(|name| pair.path(&format!("{site}-{name}")));
+        say(server, &format!("keys create root --role admin --out {root}"));
+        say(server, &format!("roles grant some manage --on brief --key-file {root}"));
+        say(server, &format!("keys create narrow --role some --out {narrow} --key-file {root}"));
+        [root, narrow]
+    };
+    let [primary_root, primary_narrow] = keys_of(&pair.primary, "primary");
+    let [standby_root, standby_narrow] = keys_of(&pair.standby, "standby");
+
+    let flags = format!("--check --from-key-file {primary_narrow} --key-file {standby_root}");
+    let said = pair.sync(&flags, &["2 rows equal", "the primary's key may not read"]);
+    assert!(!said.contains("only on the standby"), "{said}");
+
+    let flags = format!("--check --from-key-file {primary_root} --key-file {standby_narrow}");
+    let said = pair.sync(&flags, &["error", "unseen: not compared, since the standby's key"]);
+    assert!(!said.contains("lacks it"), "{said}");
+}
