@@ -99,6 +99,20 @@ def test_a_running_sync_waits_at_a_refused_login_93(sql, line):
         sync.until(lambda: is_equal(sql))
 
 
+def test_a_spare_sync_waits_at_a_refused_login_93(sql, line):
+    sql("CREATE ROLE spare LOGIN SUPERUSER PASSWORD 'x'")
+    with started(line) as first:
+        first.says("following")
+        with started(line.replace("postgres@", "spare:x@")) as second:
+            second.says("waiting: another sync")
+            sql("ALTER ROLE spare NOLOGIN")
+            sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'spare'")
+            second.says("not permitted to log in")
+            first.kill()
+            sql("ALTER ROLE spare LOGIN; UPDATE docs SET n = 0")
+            second.until(lambda: is_equal(sql))
+
+
 def test_a_running_sync_waits_for_a_new_key_93(sql, line, monkeypatch):
     monkeypatch.setenv("VICINAL_ADDRESS", "")
     with serving(SEARCH__PROFILE_MACHINE="false", STORAGE__DISK_RESERVE_BYTES="1048576"):

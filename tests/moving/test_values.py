@@ -130,6 +130,9 @@ def test_a_row_stays_without_a_value_that_postgres_cannot_give_93(sql):
         legacy.execute(r"""CREATE TABLE docs (id int PRIMARY KEY, body text, day date, n int);
             INSERT INTO docs SELECT n, E'\x81', NULL, n FROM generate_series(1, 70) n;
             INSERT INTO docs VALUES (0, 'a', '5000000-01-01', 0)""")
+    assert "`vicinal sync --once`" in vicinal(f"import -c whole {url} --table docs --only body,n", 1)
+    vicinal(f"import -c part {url} --table docs --only n --type n=string --text n")
+    assert len(exported("part")) == 71
     said = vicinal(f"{line} --once")
     assert "71 rows without a value" in said and "id 0: column `day`" in said
     assert [exported("docs")[n] for n in (0, 1)] == [

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 use tokio_postgres::RowStream;
+use tokio_postgres::error::SqlState;
 use vicinal_files::FileError;
 
 /// The bytes that are handed to the reader at once.
@@ -166,7 +167,8 @@ impl Transaction {
             let mut pass = Pass { transaction, is_last, rows: None };
             let none: [(bool, tokio_postgres::types::Type); 0] = [];
             let client = pass.transaction.relation.session.client();
-            pass.rows = Some(Box::pin(client.query_typed_raw(&query, none).await?));
+            pass.rows =
+                Some(Box::pin(client.query_typed_raw(&query, none).await.map_err(row_failure)?));
             Ok(pass)
         }
     }
@@ -230,7 +232,7 @@ impl Pass {
         while bytes < PAGE_BYTES
             && let Some(rows) = &mut self.rows
         {
-            if let Some(row) = rows.try_next().await? {
+            if let Some(row) = rows.try_next().await.map_err(row_failure)? {
                 bytes += row.raw_size_bytes();
                 page.push(Record::Sent(row));
             } else {
@@ -268,6 +270,18 @@ fn write(spooling: &mut Spooling, page: &[Record]) -> io::Result<()> {
         (0..row.len()).try_for_each(|at| spooling.push(raw(row, at)))?;
     }
     spooling.flush()
+}
+
+/// One statement reads all rows, and Postgres ends it at a byte that it cannot convert.
+fn row_failure(error: tokio_postgres::Error) -> Error {
+    let of_encoding = [SqlState::CHARACTER_NOT_IN_REPERTOIRE, SqlState::UNTRANSLATABLE_CHARACTER];
+    if !error.code().is_some_and(|state| of_encoding.contains(state)) {
+        return error.into();
+    }
+    Error::new(format!(
+        "{}; an import cannot pass a text that has no form in UTF-8: leave its column out with --only, or copy the table with `vicinal sync --once`, which names such rows and keeps their other values",
+        Error::from(error)
+    ))
 }
 
 fn spool_failure(error: io::Error) -> Error {
