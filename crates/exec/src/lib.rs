@@ -46,7 +46,7 @@ pub use admission::{Admission, AdmissionStats, Overloaded, Permit};
 pub use memory::memory_limit;
 pub use nodes::{Home, NodeStats};
 pub use pace::{Ahead, OVERLOADED, Pace, TooLate};
-pub use pools::{GROW_NICE, PoolError, PoolOptions, Pools};
+pub use pools::{GROW_NICE, MergePriority, PoolError, PoolOptions, Pools};
 pub use topology::{NumaNode, Topology, TopologyError};
 pub use units::Units;
 pub use workers::{SubmitError, Workers};

@@ -27,6 +27,17 @@ const BUILD_NICE: i32 = 10;
 /// them.
 const MERGE_NICE: i32 = 19;
 
+/// The share of a busy core that a merge gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum MergePriority {
+    /// Hardly more than searches leave.
+    Lowest,
+    /// That of builds, about a tenth.
+    Raised,
+    /// That of interim structures, about a quarter.
+    Highest,
+}
+
 /// How many threads the pools have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct PoolOptions {
@@ -193,11 +204,28 @@ impl Pools {
     /// # Errors
     /// [`PoolError`] if the operating system cannot start a thread.
     pub fn another_build(&self) -> Result<Arc<ThreadPool>, PoolError> {
+        self.another("build", BUILD_NICE)
+    }
+
+    /// The pool for one merge. Above the lowest priority it is a new one, because a thread needs a
+    /// privilege to raise its priority.
+    ///
+    /// # Errors
+    /// [`PoolError`] if the operating system cannot start a thread.
+    pub fn merge_at(&self, priority: MergePriority) -> Result<Arc<ThreadPool>, PoolError> {
+        match priority {
+            MergePriority::Lowest => Ok(Arc::clone(&self.merge)),
+            MergePriority::Raised => self.another("merge", BUILD_NICE),
+            MergePriority::Highest => self.another("merge", GROW_NICE),
+        }
+    }
+
+    fn another(&self, name: &str, nice: i32) -> Result<Arc<ThreadPool>, PoolError> {
         if self.threads == Threads::ByHand {
             return Ok(Arc::clone(&self.build));
         }
         let (threads, lower) = (self.build.current_num_threads(), self.lower);
-        pool("build".into(), threads, move |_| lower(BUILD_NICE), &self.counters)
+        pool(name.into(), threads, move |_| lower(nice), &self.counters)
     }
 
     /// The pool that merges segments and builds their indexes, at the lowest priority.

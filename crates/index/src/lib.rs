@@ -101,7 +101,7 @@ pub use near_rows::NearRows;
 pub use neighbors::{KeyRange, Neighbor, RowOrder, TopK, Work};
 pub use on_disk::OnDisk;
 pub use pools::{ScratchCounters, ScratchOptions, ScratchStats};
-pub use profile::profile;
+pub use profile::{inherit_profile, profile};
 pub use progress::Progress;
 pub use sampling::sample_curves;
 pub use scan::{scan, scan_by, scan_many, scan_many_by};

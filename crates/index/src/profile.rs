@@ -36,7 +36,7 @@ pub fn profile(vectors: &Vectors, cancel: &Cancel) -> Result<VectorProfile, Stop
     let neighborhood = neighbors::neighborhood(&sample, cancel)?;
     let is_coded = vectors.vector_type().element() != ElementType::Binary;
     let codes = if is_coded { codes::errors(&sample, vectors, cancel)? } else { None };
-    Ok(VectorProfile {
+    let measured = VectorProfile {
         rows: vectors.len(),
         sampled: u32::try_from(sample.len()).unwrap_or(u32::MAX),
         duplicates: sample.duplicates,
@@ -47,8 +47,17 @@ pub fn profile(vectors: &Vectors, cancel: &Cancel) -> Result<VectorProfile, Stop
         effective_dims: shape.effective_dims,
         neighborhood,
         codes,
-        has_far_clusters: is_coded && neighborhood.is_some() && has_far_clusters(vectors),
-    })
+        has_far_clusters: false,
+    };
+    Ok(inherit_profile(&measured, vectors))
+}
+
+/// The profile of vectors of which most have this known one. Only far clusters are looked for
+/// again: that is cheap, and a few new rows can make one.
+pub fn inherit_profile(known: &VectorProfile, vectors: &Vectors) -> VectorProfile {
+    let is_coded = vectors.vector_type().element() != ElementType::Binary;
+    let has_far_clusters = is_coded && known.neighborhood.is_some() && has_far_clusters(vectors);
+    VectorProfile { has_far_clusters, ..*known }
 }
 
 fn sampled_rows(vectors: &Vectors) -> usize {

@@ -1,5 +1,6 @@
 //! Segments from their first row to merges and snapshots.
 
+mod churn;
 mod compaction;
 pub(crate) mod export;
 mod life;

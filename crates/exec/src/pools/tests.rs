@@ -67,6 +67,13 @@ fn build_threads_are_nice_and_search_threads_are_not() {
     assert_eq!(pools.grow().broadcast(|_| nice()), nicer(GROW_NICE));
     assert_eq!(pools.build().broadcast(|_| nice()), nicer(BUILD_NICE));
     assert_eq!(pools.merge().broadcast(|_| nice()), nicer(MERGE_NICE));
+    for (priority, by) in [
+        (MergePriority::Lowest, MERGE_NICE),
+        (MergePriority::Raised, BUILD_NICE),
+        (MergePriority::Highest, GROW_NICE),
+    ] {
+        assert_eq!(pools.merge_at(priority).expect("threads").broadcast(|_| nice()), nicer(by));
+    }
     assert!(pools.search(0).broadcast(|_| nice()).iter().all(|&nice| nice == own));
     assert_eq!(pools.pinned_threads(), 0);
 }

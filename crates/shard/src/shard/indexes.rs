@@ -3,6 +3,7 @@
 mod build;
 mod choice;
 mod growing_graphs;
+mod inheritance;
 mod interim_codes;
 mod interim_lists;
 mod measuring;
@@ -16,6 +17,7 @@ mod shadow;
 mod turns;
 
 pub use build::{Build, params_of};
+pub(crate) use inheritance::Replaced;
 pub(crate) use offers::{Readiness, Taken};
 pub(crate) use origin::Origin;
 pub use shadow::Shadow;

@@ -31,6 +31,7 @@ mod loads;
 mod moves;
 mod output;
 mod packs;
+mod priorities;
 mod proposals;
 mod steps;
 mod target;
@@ -44,6 +45,7 @@ use crate::background::{Background, WorkShare};
 use deletions::Deletions;
 use output::Input;
 use parking_lot::Mutex;
+use priorities::Priorities;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -83,6 +85,7 @@ struct Queue {
     last_logged: u64,
     proposing: proposals::Proposing,
     moving: moves::Moving,
+    priorities: Priorities,
 }
 
 #[derive(Debug)]
@@ -341,24 +344,6 @@ impl Merges {
         let merges = sets.values().filter_map(|set| choose(set, target));
         // Merges that free space go first.
         merges.min_by_key(|merge| merge.reason == MergeReason::Small)
-    }
-
-    /// Stops merges whose output would need another merge at once, because many of its rows are now
-    /// durably deleted. Each restart has fewer rows to copy, so merging ends.
-    fn stop_obsolete_merges(&self) {
-        let state = self.base.state.read();
-        let kept = |id: &SegmentId| {
-            let of = &state.sealed[state.sealed_at(*id)?];
-            let deleted = of.tombstones_up_to(state.durable).len() as u64;
-            Some(u64::from(of.view.file.rows.len()).saturating_sub(deleted))
-        };
-        for planned in self.queue.lock().planned.iter().filter(|planned| planned.is_running) {
-            let left: u64 = planned.merge.segments.iter().filter_map(kept).sum();
-            let deleted = planned.rows.saturating_sub(left);
-            if deleted * DELETED_ONE_IN > planned.rows {
-                planned.cancel.cancel();
-            }
-        }
     }
 
     /// The segments that may be merged. One with enough deleted rows is merged at once, or after the

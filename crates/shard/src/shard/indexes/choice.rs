@@ -6,16 +6,17 @@
 
 use super::Indexes;
 use super::build::params_of;
+use super::inheritance::{Replaced, inherited};
 use crate::background::WorkBytes;
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use vicinal_index::{Vectors, profile, sample_curves};
+use vicinal_index::{Vectors, inherit_profile, profile, sample_curves};
 use vicinal_planner::{
-    BUILD_PART, Hardness, INDEX_MEMORY_PERCENT, IndexChoice, QueryMix, SAMPLE_ROWS, SegmentFacts,
-    Traffic, choose_instead, shortfall, weigh_indexes,
+    BUILD_PART, DELETED_ONE_IN, Hardness, INDEX_MEMORY_PERCENT, IndexChoice, QueryMix, SAMPLE_ROWS,
+    SegmentFacts, Traffic, choose_instead, shortfall, weigh_indexes,
 };
 use vicinal_segment::{ColumnChoice, SealedView, SegmentFile, SegmentView};
 use vicinal_types::{
@@ -31,10 +32,15 @@ const SEARCHED_FOR: Duration = Duration::from_secs(30);
 /// One index build may take all memory divided by this, even if less is free at the moment.
 const BUILD_PART_MIN: u64 = 4;
 
+/// The requests for choices that wait for a due rewrite. The ticker makes four a second.
+const POSTPONED_MAX: u32 = 4;
+
 /// Choices for new segments and changed declarations.
 #[derive(Debug, Default)]
 pub(super) struct Choosing {
     is_running: AtomicBool,
+    /// The requests that have waited for the rewrite that is due now.
+    postponed: AtomicU32,
     /// When and why the last attempt failed, if it did. Rank: a leaf.
     failure: Mutex<Option<(Instant, String)>>,
 }
@@ -113,19 +119,25 @@ impl Indexes {
         self.counted.mix.lock().add(&QueryMix { written, replaced, ..QueryMix::default() });
     }
 
-    /// Profiles the vectors of a merged segment that replaces others, and chooses its indexes.
-    /// Takes a few tenths of a second.
+    /// Chooses the indexes of a merged segment that replaces others. Unless it inherits the profile of
+    /// its vectors, that takes a few tenths of a second.
     pub(crate) fn choose_indexes(
         &self,
         sealed: &SegmentFile,
-        replaced: &[SegmentId],
+        replaced: &[Replaced<'_>],
     ) -> Result<Vec<ColumnChoice>> {
         let settings = self.base.settings();
+        let stays = |of: &SealedView| replaced.iter().all(|gone| gone.view.file.id != of.file.id);
         let columns = settings.schema.searched_vectors().filter_map(|(column, kind)| {
             let (part, spec) = (sealed.rows.vectors(column)?, self.base.index_spec(column));
-            let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.file.id));
-            let facts =
-                SegmentFacts { memory, ..SegmentFacts::new(sealed.rows.len().into(), kind) };
+            let known = inherited(replaced, sealed, column);
+            let profile = known.map(|known| inherit_profile(&known.profile, &part.vectors));
+            let facts = SegmentFacts {
+                memory: self.memory_left(column, &spec, &stays),
+                profile: profile.as_ref(),
+                hardness: known.and_then(|known| known.hardness),
+                ..SegmentFacts::new(sealed.rows.len().into(), kind)
+            };
             Some(self.choose(column, spec, &part.vectors, facts))
         });
         columns.collect()
@@ -298,14 +310,32 @@ impl Indexes {
             && !self.base.is_held_back()
     }
 
+    /// Whether a segment has enough deleted rows for a rewrite, and that is not decided yet.
+    fn awaits_rewrite(&self, view: &SealedView) -> bool {
+        u64::from(view.deleted_count) * DELETED_ONE_IN > u64::from(view.file.rows.len())
+            && !self.is_merging(view.file.id)
+    }
+
     /// Queues index choices for all segments that are new or whose declaration changed.
     pub(crate) fn request_choices(self: &Arc<Self>) {
         let view = self.base.view();
+        let Choosing { is_running, postponed, failure } = &self.choosing;
+        let is_rewrite_due = sealed(&view.segments).any(|of| self.awaits_rewrite(of));
+        if !is_rewrite_due {
+            postponed.store(0, Ordering::Relaxed);
+        }
         if !sealed(&view.segments).any(|of| self.is_to_choose(of)) {
             return;
         }
+        // The rewrite would take new segments along, and so waste their profiles. It may lack room,
+        // or merges may be off, so the wait is short.
+        let count = |count| (count < POSTPONED_MAX).then_some(count + 1);
+        if is_rewrite_due
+            && postponed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count).is_ok()
+        {
+            return;
+        }
         let Some(background) = self.base.background.upgrade() else { return };
-        let Choosing { is_running, failure } = &self.choosing;
         let failed_at = failure.lock().as_ref().map(|(at, _)| *at);
         if self.base.is_soon_after(failed_at) || is_running.swap(true, Ordering::AcqRel) {
             return;

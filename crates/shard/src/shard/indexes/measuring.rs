@@ -55,11 +55,25 @@ impl Measuring<'_> {
             return Ok(known);
         }
         let curves = calibrate(index, vectors, pool, &CALIBRATION, seed, cancel)?;
-        if let Some(known) = known.filter(|known| holds(known.curves.first(), curves.first())) {
+        if let Some(known) = known
+            && self.confirms(known.curves.first(), curves.first())?
+        {
             return Ok(known);
         }
         let ledger = if curves.is_empty() { Ledger::default() } else { self.ledger(AUDITED_ROWS)? };
         Ok(Measured { curves, ledger })
+    }
+
+    /// Whether a known curve still holds. One sample may disagree by luck, and a second one costs
+    /// a fraction of a new ledger.
+    fn confirms(&self, known: Option<&RecallCurve>, first: Option<&RecallCurve>) -> Result<bool> {
+        let Self { index, vectors, pool, seed, cancel } = *self;
+        let Some((known, first)) = known.zip(first) else { return Ok(false) };
+        if holds(known, &[first]) {
+            return Ok(true);
+        }
+        let second = calibrate(index, vectors, pool, &CALIBRATION, !seed, cancel)?;
+        Ok(second.first().is_some_and(|second| holds(known, &[first, second])))
     }
 
     /// Audits about so many stored rows.
@@ -77,15 +91,15 @@ impl Measuring<'_> {
     }
 }
 
-/// Whether a new curve agrees with the known one, over the efforts that both have.
-fn holds(known: Option<&RecallCurve>, new: Option<&RecallCurve>) -> bool {
-    let Some((known, new)) = known.zip(new) else { return false };
+/// Whether new samples agree with the known curve in the mean, over the efforts that both have.
+fn holds(known: &RecallCurve, samples: &[&RecallCurve]) -> bool {
     let missed = |of: &RecallCurve, other: &RecallCurve| {
         let is_shared = |point: &&(u32, f32)| other.points.iter().any(|of| of.0 == point.0);
         of.points.iter().filter(is_shared).map(|(_, recall)| 1.0 - recall).sum::<f32>()
             + MISSED_ANYWAY
     };
-    MISSED_TIMES.contains(&(missed(new, known) / missed(known, new)))
+    let times = samples.iter().map(|new| missed(new, known) / missed(known, new));
+    MISSED_TIMES.contains(&(times.sum::<f32>() / samples.len() as f32))
 }
 
 #[cfg(test)]
@@ -99,10 +113,13 @@ mod tests {
             RecallCurve { k: 10, among: Among::All, queries: 256, live: 0, points, visits }
         };
         let known = curve(&[(10, 0.85), (16, 0.95)]);
-        let check = |points| holds(Some(&known), Some(&curve(points)));
+        let check = |points| holds(&known, &[&curve(points)]);
         assert!(check(&[(10, 0.84), (16, 0.94)]) && check(&[(4, 0.5), (10, 0.87), (16, 0.96)]));
         assert!(!check(&[(10, 0.81), (16, 0.93)]), "it got worse");
         assert!(!check(&[(10, 0.93), (16, 0.98)]), "searches would do too much");
-        assert!(!holds(Some(&known), None));
+        let unlucky = curve(&[(10, 0.82), (16, 0.94)]);
+        let worse = curve(&[(10, 0.79), (16, 0.92)]);
+        assert!(!holds(&known, &[&unlucky]) && holds(&known, &[&unlucky, &known]));
+        assert!(!holds(&known, &[&worse, &known]), "one lucky sample does not outweigh it");
     }
 }

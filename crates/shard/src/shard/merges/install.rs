@@ -2,6 +2,7 @@
 
 use super::Merges;
 use super::output::{Input, Output};
+use super::priorities::Lag;
 use crate::shard::files::Addition;
 use crate::shard::files::{
     Body, FarLedger, FileKind, IdRange, IndexEntry, MergeStep, MovedRun, SegmentEntry,
@@ -41,6 +42,8 @@ impl Merges {
             output.iter().for_each(|output| inherit_lessons(&state, inputs, output));
             (carry(&state, inputs, output.as_ref())?, state.durable)
         };
+        let rows = inputs.iter().map(Input::kept_count).sum::<usize>() as u64;
+        let lag = Lag { rows, deleted: carried.len() as u64 };
         let carried: Vec<_> =
             carried.into_iter().filter(|tombstone| tombstone.version.index <= durable).collect();
         let carried = self.files.miscarry(carried);
@@ -49,7 +52,10 @@ impl Merges {
         let written = output.as_ref().map_or(0, Output::bytes);
         let obsolete = self.name_merge(inputs, step, entry, &past)?;
         let far = output.as_ref().and_then(|output| output.sealed.rows.far.clone());
+        let heir = output.as_ref().map(|output| output.sealed.id);
         let replaced = self.show_merge(inputs, output);
+        let gone = Vec::from_iter(replaced.iter().map(|of| of.view.file.id));
+        self.queue.lock().priorities.note_end(&gone, heir, lag);
         if let Some((far, tiers)) = far.zip(self.base.tiers()) {
             tiers.note_merged(self.base.collection, &far.pack);
         }

@@ -7,7 +7,7 @@
 use super::{Deletions, Merges};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_exec::Pools;
+use vicinal_exec::{MergePriority, Pools};
 use vicinal_planner::{
     INTERIM_ROWS_MIN, LOAD_ROWS_MIN, Load, Merge, SegmentFigures, Writes, choose_loaded,
 };
@@ -99,8 +99,8 @@ impl Merges {
         self.indexes.set_holding(holds);
     }
 
-    /// Runs a merge on its threads. Searches wait for that of a load, so it has the priority of a build.
-    /// So has one on a short disk, for which writes wait.
+    /// Runs a merge on its threads. Searches wait for that of a load, so it has at least the priority
+    /// of a build. So has one on a short disk, for which writes wait.
     pub(super) fn with_pool<T>(
         &self,
         pools: &Pools,
@@ -119,9 +119,11 @@ impl Merges {
         let background = self.base.background.upgrade();
         let is_awaited = background.is_some_and(|of| of.disk_room().free_if_short().is_some())
             || self.base.view().segments.iter().any(is_loaded);
-        let own = is_awaited.then(|| pools.another_build()).transpose();
+        let least = if is_awaited { MergePriority::Raised } else { MergePriority::Lowest };
+        let priority = self.queue.lock().priorities.of(inputs).max(least);
+        let own = pools.merge_at(priority);
         let own = own.inspect_err(|error| tracing::warn!("a merge runs slowly: {error}"));
-        merge(own.ok().flatten().as_deref().unwrap_or(pools.merge()))
+        merge(own.as_deref().unwrap_or(pools.merge()))
     }
 
     /// Whether other jobs may have the room that a merge needs. Builds would wait for them too.

@@ -3,7 +3,7 @@
 use super::Merges;
 use crate::checks::Suspect;
 use crate::shard::files::{FileKind, digest};
-use crate::shard::indexes::Origin;
+use crate::shard::indexes::{Origin, Replaced};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -296,7 +296,10 @@ impl Merges {
         pool: &rayon::ThreadPool,
         files: &mut Vec<PathBuf>,
     ) -> Result<()> {
-        let replaced = Vec::from_iter(inputs.iter().filter(|of| of.is_replaced()).map(Input::id));
+        let replaced = inputs.iter().filter(|input| input.is_replaced());
+        let replaced = Vec::from_iter(
+            replaced.map(|of| Replaced { view: &of.view, kept_count: of.kept_count() as u64 }),
+        );
         let all = Vec::from_iter(inputs.iter().map(Input::id));
         let sealed = Arc::clone(&output.sealed);
         let choices = self.indexes.choose_indexes(&sealed, &replaced)?;
