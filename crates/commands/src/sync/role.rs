@@ -4,6 +4,8 @@ use super::TICK;
 use super::keeping::Gap;
 use super::site::Sites;
 use super::state::{Copied, Known, State};
+use std::sync::Arc;
+use std::time::Duration;
 use vicinal_client::proto::{
     FollowRequest, ReportProgressRequest, StandbyCopy, StandbyProgress, StandbyRole,
 };
@@ -55,11 +57,16 @@ pub(super) async fn store_last(sites: &Sites, state: &State) -> Result<(), Failu
 }
 
 /// Reports for as long as this process owns the role. Returns the reason why it no longer does.
-pub(super) async fn keep(sites: &Sites, state: &State) -> Error {
+pub(super) async fn keep(sites: &Arc<Sites>, state: &Arc<State>) -> Error {
     loop {
         let ticks = TICKS_MAX.min(1 + state.known().copies.len() / COPIES_A_TICK);
         tokio::time::sleep(TICK * u32::try_from(ticks).expect("they are few")).await;
-        match report(sites, state, false).await {
+        // This future is dropped when the work ends. A report that is under way must keep its lock
+        // until it is answered, or the standby could apply it after the last one.
+        let own_sites = Arc::clone(sites);
+        let own_state = Arc::clone(state);
+        let reporting = tokio::spawn(async move { report(&own_sites, &own_state, false).await });
+        match reporting.await.expect("a report does not panic") {
             Err(error) if is_lost(&error) => {
                 *state.reports.lock().await = None;
                 return error;
@@ -75,7 +82,10 @@ pub(super) fn is_lost(error: &Error) -> bool {
 }
 
 pub(super) async fn report(sites: &Sites, state: &State, is_last: bool) -> Result<()> {
-    let mut reports = state.reports.lock().await;
+    // A standby that hangs must not hold up the end.
+    let patience = if is_last { 5 * TICK } else { Duration::MAX };
+    let late = |_| Error::Timeout { address: sites.standby.client.address().to_owned() };
+    let mut reports = tokio::time::timeout(patience, state.reports.lock()).await.map_err(late)?;
     let foreign = || Error::Invalid("the standby does not belong to this process".to_owned());
     let reports = reports.as_mut().ok_or_else(foreign)?;
     let mut asked = ReportProgressRequest::default();
@@ -84,9 +94,8 @@ pub(super) async fn report(sites: &Sites, state: &State, is_last: bool) -> Resul
     asked.progress = Some(progress_of(&state.known()));
     asked.is_last = is_last;
     asked.reports = *reports;
-    // A standby that hangs must not hold up the end.
     let client = sites.standby.client.clone();
-    let client = if is_last { client.with_timeout(Some(5 * TICK)) } else { client };
+    let client = if is_last { client.with_timeout(Some(patience)) } else { client };
     client.report_progress(asked).await?;
     *reports += 1;
     Ok(())
