@@ -22,9 +22,8 @@ pub const GROW_NICE: i32 = 5;
 /// flushed rows have their index. When searches want all cores, builds get a tenth.
 const BUILD_NICE: i32 = 10;
 
-/// The nice value of threads that merge: the lowest ordinary priority, since nothing waits
-/// for them. They still get a share of a busy machine, which `SCHED_IDLE` would not give
-/// them.
+/// The nice value of a merge that is in no hurry: the lowest ordinary priority. It still gets a
+/// share of a busy machine, which `SCHED_IDLE` would not give it.
 const MERGE_NICE: i32 = 19;
 
 /// The share of a busy core that a merge gets.
