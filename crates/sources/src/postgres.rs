@@ -17,6 +17,7 @@ mod spool;
 
 mod changes;
 mod needs;
+mod packed;
 mod slot;
 mod stream;
 

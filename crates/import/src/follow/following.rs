@@ -119,7 +119,10 @@ impl<'a> Following<'a> {
             // A comparison gets the rest of the round, and at least one page. A peek costs more than a page.
             let end = began + if feed.is_streamed() { ROUND } else { POLL };
             while self.compare().await? && SystemClock.now() < end {}
-            tokio::time::sleep(end.saturating_duration_since(SystemClock.now())).await;
+            // Even a sleep of no time waits for the timer's next tick.
+            if let Some(rest) = end.checked_duration_since(SystemClock.now()) {
+                tokio::time::sleep(rest).await;
+            }
         }
     }
 

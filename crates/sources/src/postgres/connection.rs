@@ -5,6 +5,7 @@ use super::dialing::{self, Dialed};
 use crate::address::Address;
 use crate::error::{Error, Result};
 use crate::pages::wait;
+use futures_util::future::join;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use tokio_postgres::error::SqlState;
@@ -38,6 +39,13 @@ const UNHURRIED: &str = "SELECT set_config('transaction_timeout', '0', true) WHE
 pub(super) type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 pub(super) type Answer<T> = std::result::Result<T, tokio_postgres::Error>;
+
+/// When the end of a transaction is sent.
+#[derive(Clone, Copy)]
+enum Commit {
+    AfterAnswers,
+    AtOnce,
+}
 
 /// A session.
 pub struct Postgres {
@@ -107,6 +115,15 @@ impl Postgres {
 
     /// Does some work in a transaction of its own, and again while somebody holds a lock.
     pub(super) fn transaction<T>(&self, work: impl AsyncFn(&Client) -> Answer<T>) -> Answer<T> {
+        self.transact(Commit::AfterAnswers, work)
+    }
+
+    /// The same in one round trip. The work must send all its requests when it is first polled.
+    pub(super) fn pipeline<T>(&self, work: impl AsyncFn(&Client) -> Answer<T>) -> Answer<T> {
+        self.transact(Commit::AtOnce, work)
+    }
+
+    fn transact<T>(&self, commit: Commit, work: impl AsyncFn(&Client) -> Answer<T>) -> Answer<T> {
         let client = self.client();
         if self.has_snapshot.load(Ordering::Relaxed) {
             return wait(work(client));
@@ -115,9 +132,12 @@ impl Postgres {
         loop {
             let outcome = wait(async {
                 // Requests leave in the order in which they are first polled.
-                let (begun, done) =
-                    futures_util::future::join(client.batch_execute(&begin), work(client)).await;
-                let ended = client.batch_execute("COMMIT").await;
+                let working = join(client.batch_execute(&begin), work(client));
+                let ending = client.batch_execute("COMMIT");
+                let ((begun, done), ended) = match commit {
+                    Commit::AfterAnswers => (working.await, ending.await),
+                    Commit::AtOnce => join(working, ending).await,
+                };
                 begun.and(done).and_then(|value| ended.map(|()| value))
             });
             if !outcome
@@ -144,7 +164,7 @@ impl Postgres {
 
     /// The types of the answer must be built into Postgres, or the library prepares a statement to look them up.
     pub(super) fn all(&self, query: &str, values: &[Parameter<'_>]) -> Result<Vec<Row>> {
-        Ok(self.transaction(async |client| client.query_typed(query, values).await)?)
+        Ok(self.pipeline(async |client| client.query_typed(query, values).await)?)
     }
 
     pub(super) fn one(&self, query: &str, values: &[Parameter<'_>]) -> Result<Row> {

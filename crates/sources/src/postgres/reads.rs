@@ -5,16 +5,18 @@ use super::columns::NULL;
 use super::connection::Answer;
 use super::encoding::{self, is_of_a_value};
 use super::keys::{Key, Keys};
+use super::packed::{Packed, VALUE_BYTES};
 use super::relation::Relation;
-use super::rows::{Gap, Picked, Record, opener, raw};
+use super::rows::{Record, opener};
 use super::shape::{prepare, shape};
 use crate::error::{Error, Result};
 use crate::pages::{FIRST_ROWS, RUNTIME};
 use futures_util::TryStreamExt as _;
-use std::collections::HashSet;
+use futures_util::future::join;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use tokio_postgres::types::Type;
-use tokio_postgres::{Client, Row, RowStream};
+use tokio_postgres::{Client, RowStream};
 use vicinal_files::Opener;
 use vicinal_types::limits::FETCH_ROWS_MAX;
 
@@ -53,7 +55,9 @@ pub struct Page {
     /// Those of them at whose row a statement fails.
     pub unreadable: Vec<Unreadable>,
     relation: Arc<Relation>,
-    rows: Arc<[Picked]>,
+    rows: Arc<Packed>,
+    /// Those of them that pass the condition.
+    passing: Arc<[usize]>,
 }
 
 /// A row at which the condition fails, or whose key has no UTF-8 form.
@@ -78,7 +82,7 @@ struct Fetched {
     /// Those of them at which the condition fails, since it was last seen to work.
     untested_count: usize,
     /// Only the first, if they have too many bytes.
-    rows: Vec<Picked>,
+    rows: Packed,
     count: usize,
     bytes: usize,
     shape: String,
@@ -113,9 +117,11 @@ impl Page {
     /// Its rows as a table.
     pub fn open(&self) -> Opener {
         let rows = Arc::clone(&self.rows);
+        let passing = Arc::clone(&self.passing);
         opener(Arc::clone(&self.relation), None, move |_| {
             let rows = Arc::clone(&rows);
-            let mut places = 0..rows.len();
+            let passing = Arc::clone(&passing);
+            let mut places = (0..passing.len()).map(move |place| passing[place]);
             Box::new(move || {
                 Ok(places.next().map(|at| Record::OfPage { rows: Arc::clone(&rows), at }))
             })
@@ -126,8 +132,8 @@ impl Page {
     pub fn first_vector(&self) -> Option<&str> {
         let columns = self.relation.columns.iter().enumerate();
         let mut lacking = columns.filter(|(_, column)| column.lacks_dimension());
-        let has_vector = |row, at| raw(row, at).is_some_and(|bytes| bytes != b"{}");
-        let found = lacking.find(|(at, _)| self.rows.iter().any(|of| has_vector(&of.row, *at)));
+        let has_vector = |row, at| self.rows.value(row, at).is_some_and(|bytes| bytes != b"{}");
+        let found = lacking.find(|(at, _)| self.passing.iter().any(|row| has_vector(*row, *at)));
         found.map(|(_, column)| &*column.name)
     }
 }
@@ -148,13 +154,15 @@ impl Reads {
     /// As for [`after`](Self::after).
     pub fn sample(&mut self) -> Result<Page> {
         let mut cursor = Cursor::default();
-        let mut rows: Vec<Picked> = Vec::new();
+        let mut rows = Packed::default();
+        let mut passing_count = 0;
         for _ in 0..3 {
-            let bytes: usize = rows.iter().map(|of| of.row.raw_size_bytes()).sum();
-            if rows.len() < SAMPLE_ROWS && bytes < PAGE_BYTES_MAX {
-                rows.extend(
-                    self.after(&mut cursor)?.iter().flat_map(|page| page.rows.iter().cloned()),
-                );
+            if passing_count < SAMPLE_ROWS
+                && rows.bytes() < PAGE_BYTES_MAX
+                && let Some(page) = self.after(&mut cursor)?
+            {
+                passing_count += page.passing.len();
+                rows.append(&page.rows);
             }
         }
         Ok(self.page(rows, &[]))
@@ -184,8 +192,8 @@ impl Reads {
             return self.of_fetched_keys(fetched, cursor);
         }
         let rows = self.checked(fetched?)?.rows;
-        let Some(last) = rows.last() else { return Ok(None) };
-        cursor.0 = self.parts(&last.row).map(str::to_owned).collect();
+        let Some(last) = rows.len().checked_sub(1) else { return Ok(None) };
+        cursor.0 = self.parts(&rows, last).map(str::to_owned).collect();
         Ok(Some(self.page(rows, &[])))
     }
 
@@ -195,8 +203,9 @@ impl Reads {
         if rows.is_empty() {
             return Ok(None);
         }
-        let bytes =
-            rows.iter().flat_map(|Picked { row, .. }| (0..row.len()).map(move |at| row.get(at)));
+        let part =
+            |at| rows.value(at / rows.width(), at % rows.width()).expect("a key has no null");
+        let bytes = (0..rows.len() * rows.width()).map(part).map(<[u8]>::to_vec);
         let parts = encoding::texts(&self.relation.session, &Vec::from_iter(bytes))?;
         let parts = Vec::from_iter(parts.chunks(self.keys.parts.len()));
         let keys = Vec::from_iter(parts.iter().map(|parts| self.keys.key(*parts)));
@@ -229,7 +238,7 @@ impl Reads {
     pub fn lacking(&self, keys: &[Key]) -> Result<Page> {
         let Fetched { rows, count, unreadable, .. } = self.pick(&[], keys)?;
         assert_eq!(rows.len(), count, "ids are short");
-        Ok(Page { unreadable, ..self.page(Vec::new(), &self.page(rows, keys).absent) })
+        Ok(Page { unreadable, ..self.page(Packed::default(), &self.page(rows, keys).absent) })
     }
 
     /// Keys are halved to find those at which the statement fails.
@@ -249,7 +258,7 @@ impl Reads {
         both.count += second.count;
         both.bytes += second.bytes;
         if both.bytes <= PAGE_BYTES_MAX || both.rows.is_empty() {
-            both.rows.extend(second.rows);
+            both.rows.append(&second.rows);
         }
         both.unreadable.extend(second.unreadable);
         both.untested_count += second.untested_count;
@@ -306,17 +315,18 @@ impl Reads {
                 Err(error) => Fetched { unreadable: unreadable(error.message), ..empty },
             });
         }
-        let (mut sound, mut gaps) = (selected.to_vec(), Vec::new());
+        let mut sound = selected.to_vec();
+        let mut gaps = BTreeMap::new();
         let may_fail = |field: &usize| self.relation.columns[*field].may_fail();
         for field in (0..selected.len()).filter(may_fail) {
             if let Err(error) = self.try_keys(&self.values(&[selected[field]]), keys)? {
                 sound[field] = NULL;
-                gaps.push(Gap { field, reason: error.message });
+                gaps.insert(field, error.message);
             }
         }
         Ok(match self.try_keys(&self.values(&sound), keys)? {
             Ok(mut fetched) => {
-                fetched.rows.iter_mut().for_each(|picked| picked.gaps.clone_from(&gaps));
+                gaps.into_iter().for_each(|(field, reason)| fetched.rows.add_gap(field, reason));
                 fetched
             }
             // The row has changed meanwhile, and so is read again.
@@ -385,13 +395,17 @@ impl Reads {
     }
 
     fn fetch(&self, query: &str, lists: &Lists) -> Answer<Fetched> {
-        self.relation.session.transaction(async |client: &Client| {
+        let Relation { session, oid, .. } = &*self.relation;
+        session.pipeline(async |client: &Client| {
             let values = lists.values.iter().map(|list| (list, Type::TEXT_ARRAY));
-            let rows = client.query_typed_raw(query, values).await?;
-            let mut fetched = RUNTIME.spawn(receive(rows)).await.expect("it does not panic")?;
+            let fetching = async {
+                let rows = client.query_typed_raw(query, values).await?;
+                RUNTIME.spawn(receive(rows)).await.expect("it does not panic")
+            };
             // The statement's lock still keeps migrations away, so this is the shape that it has seen.
-            fetched.shape = shape(&self.relation.session, self.relation.oid).await?;
-            Ok(fetched)
+            let (fetched, shape) = join(fetching, shape(session, *oid)).await;
+            let fetched = fetched?;
+            Ok(Fetched { shape: shape?, ..fetched })
         })
     }
 
@@ -409,13 +423,23 @@ impl Reads {
     }
 
     /// The parts of the key end each row.
-    fn parts<'a>(&self, row: &'a Row) -> impl Iterator<Item = &'a str> + use<'a> {
-        (row.len() - self.keys.parts.len()..row.len()).map(|at| row.get(at))
+    fn parts<'a>(&self, rows: &'a Packed, row: usize) -> impl Iterator<Item = &'a str> + use<'a> {
+        (rows.width() - self.keys.parts.len()..rows.width()).map(move |field| {
+            let part = rows.value(row, field).expect("a key has no null");
+            str::from_utf8(part).expect("Postgres checks the encoding of what it sends")
+        })
     }
 
-    fn page(&self, mut rows: Vec<Picked>, asked: &[Key]) -> Page {
-        rows.retain(|Picked { row, .. }| row.get(row.len() - self.keys.parts.len() - 1));
-        let keys = Vec::from_iter(rows.iter().map(|of| self.keys.key(self.parts(&of.row))));
+    /// In front of its key, each row tells whether it passes.
+    fn page(&self, rows: Packed, asked: &[Key]) -> Page {
+        let mut passing = Vec::with_capacity(rows.len());
+        let mut keys = Vec::with_capacity(rows.len());
+        for row in 0..rows.len() {
+            if rows.value(row, rows.width() - self.keys.parts.len() - 1) == Some(&[1]) {
+                passing.push(row);
+                keys.push(self.keys.key(self.parts(&rows, row)));
+            }
+        }
         let found: HashSet<_> = keys.iter().take(asked.len()).collect();
         let absent = asked.iter().filter(|key| !found.contains(key)).cloned().collect();
         Page {
@@ -424,6 +448,7 @@ impl Reads {
             unreadable: Vec::new(),
             relation: Arc::clone(&self.relation),
             rows: rows.into(),
+            passing: passing.into(),
         }
     }
 }
@@ -434,11 +459,14 @@ async fn receive(rows: RowStream) -> Answer<Fetched> {
     let mut fetched = Fetched::default();
     while let Some(row) = rows.try_next().await? {
         fetched.count += 1;
-        fetched.bytes += row.raw_size_bytes() + size_of::<Picked>() + 24 * row.len();
-        fetched.rows.extend(
-            (fetched.count == 1 || fetched.bytes <= PAGE_BYTES_MAX)
-                .then_some(Picked { row, gaps: Vec::new() }),
-        );
+        fetched.bytes += row.raw_size_bytes() + VALUE_BYTES * row.len();
+        if fetched.count == FIRST_ROWS + 1 {
+            // Growing step by step would copy the page once more.
+            fetched.rows.reserve_total(PAGE_BYTES);
+        }
+        if fetched.count == 1 || fetched.bytes <= PAGE_BYTES_MAX {
+            fetched.rows.push(&row);
+        }
     }
     Ok(fetched)
 }

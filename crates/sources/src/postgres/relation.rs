@@ -209,7 +209,7 @@ impl Relation {
     /// # Errors
     /// Those of the connection.
     pub fn has_changed(&self) -> Result<bool> {
-        Ok(self.session.transaction(async |_| shape::shape(&self.session, self.oid).await)?
+        Ok(self.session.pipeline(async |_| shape::shape(&self.session, self.oid).await)?
             != self.shape)
     }
 

@@ -1,31 +1,17 @@
 //! The rows of a relation as a table of `vicinal-files`.
 
 use super::columns::Wire;
+use super::packed::{Packed, raw};
 use super::relation::Relation;
 use std::sync::Arc;
 use tokio_postgres::Row;
-use tokio_postgres::types::{FromSql, Type};
 use vicinal_files::{Cell, FileError, Header, Opener, Table};
 
 /// The values of a row in their binary forms.
 pub(super) enum Record {
     Sent(Row),
-    OfPage { rows: Arc<[Picked]>, at: usize },
+    OfPage { rows: Arc<Packed>, at: usize },
     Spooled(Vec<Option<Vec<u8>>>),
-}
-
-/// A row of a page.
-#[derive(Clone)]
-pub(super) struct Picked {
-    pub(super) row: Row,
-    /// The values that Postgres cannot give. The row has nulls for them.
-    pub(super) gaps: Vec<Gap>,
-}
-
-#[derive(Clone)]
-pub(super) struct Gap {
-    pub(super) field: usize,
-    pub(super) reason: String,
 }
 
 /// What a reader will ask for.
@@ -48,8 +34,6 @@ struct Rows {
     swapped: Vec<Vec<u8>>,
 }
 
-struct Raw<'a>(&'a [u8]);
-
 /// `begin` starts a pass.
 pub(super) fn opener(
     relation: Arc<Relation>,
@@ -71,16 +55,11 @@ pub(super) fn opener(
     })
 }
 
-/// None for a null.
-pub(super) fn raw(row: &Row, field: usize) -> Option<&[u8]> {
-    row.get::<_, Option<Raw<'_>>>(field).map(|Raw(bytes)| bytes)
-}
-
 impl Record {
     fn get(&self, field: usize) -> Option<&[u8]> {
         match self {
             Self::Sent(row) => raw(row, field),
-            Self::OfPage { rows, at } => raw(&rows[*at].row, field),
+            Self::OfPage { rows, at } => rows.value(*at, field),
             Self::Spooled(values) => values[field].as_deref(),
         }
     }
@@ -114,9 +93,9 @@ impl Table for Rows {
 
     fn cell(&self, field: usize) -> Cell<'_> {
         if let Some(Record::OfPage { rows, at }) = &self.record
-            && let Some(gap) = rows[*at].gaps.iter().find(|gap| gap.field == field)
+            && let Some(reason) = rows.gap(*at, field)
         {
-            return Cell::Broken(gap.reason.clone());
+            return Cell::Broken(reason.to_owned());
         }
         let Some(bytes) = self.record.as_ref().and_then(|record| record.get(field)) else {
             return Cell::Null;
@@ -126,18 +105,5 @@ impl Table for Rows {
         cell.unwrap_or_else(|| {
             Cell::Broken("the value is beyond what its type holds here".to_owned())
         })
-    }
-}
-
-impl<'a> FromSql<'a> for Raw<'a> {
-    fn from_sql(
-        _: &Type,
-        bytes: &'a [u8],
-    ) -> Result<Self, Box<dyn std::error::Error + Sync + Send>> {
-        Ok(Self(bytes))
-    }
-
-    fn accepts(_: &Type) -> bool {
-        true
     }
 }

@@ -1,8 +1,9 @@
 //! All rows of one moment, for an import.
 
 use super::connection::oid;
+use super::packed::raw;
 use super::relation::Relation;
-use super::rows::{Demand, Record, Records, opener, raw};
+use super::rows::{Demand, Record, Records, opener};
 use super::shape::TREE;
 use super::spool::{self, Spool, Spooling};
 use crate::error::{Error, Result};
