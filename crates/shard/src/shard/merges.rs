@@ -30,6 +30,7 @@ mod install;
 mod loads;
 mod moves;
 mod output;
+mod pace;
 mod packs;
 mod priorities;
 mod proposals;
@@ -139,6 +140,7 @@ impl Merges {
         let Some(background) = self.base.background.upgrade() else {
             return false;
         };
+        self.note_deletions();
         if !self.may_plan() || writes != Writes::Quiet && self.base.is_held_back() {
             return false;
         }

@@ -99,9 +99,9 @@ fn new_rows_get_their_index_if_the_due_rewrite_never_comes() {
     assert!(node.engine.describe("", NAME).expect("it is there").fully_indexed);
 }
 
-#[test]
-fn merges_end_although_each_loses_over_a_fifth_of_its_rows() {
-    let node = Arc::new(Node::indexed(Compaction::Automatic));
+/// Runs merges while each loses over a fifth of its rows. Returns the numbers of those that were stopped.
+fn stopped_merges(node: Node, count: u32) -> Vec<u32> {
+    let node = Arc::new(node);
     let is_merging = Arc::new(AtomicBool::new(false));
     let watched = Arc::downgrade(&node);
     let is_armed = Arc::clone(&is_merging);
@@ -109,13 +109,12 @@ fn merges_end_although_each_loses_over_a_fifth_of_its_rows() {
         if call == DiskCall::Create && is_armed.swap(false, Relaxed) {
             let node = watched.upgrade().expect("its merge runs");
             node.replace();
-            node.seal();
             node.pass(1);
         }
     });
     node.replace();
     let mut stopped = Vec::new();
-    for merge in 0..12 {
+    for merge in 0..count {
         node.pass(3);
         let before = node.segments();
         assert!(before.len() <= 4, "{} segments before merge {merge}", before.len());
@@ -126,7 +125,24 @@ fn merges_end_although_each_loses_over_a_fifth_of_its_rows() {
         if before.iter().all(|old| after.iter().any(|new| new.segment == old.segment)) {
             stopped.push(merge);
         }
+        // A small segment may have a rewrite of its own, which is too short to lose any rows.
+        while node.engine.step(Job(JobKind::Merge)) {}
     }
-    assert_eq!(stopped, [0]);
     assert_eq!(contents(&node.engine).len() as i64, ROWS);
+    stopped
+}
+
+#[test]
+fn merges_end_although_each_loses_over_a_fifth_of_its_rows() {
+    assert_eq!(stopped_merges(Node::indexed(Compaction::Automatic), 12), [0]);
+}
+
+#[test]
+fn under_steady_changes_not_even_the_first_merge_is_stopped() {
+    let node = Node::indexed(Compaction::Automatic);
+    for round in 0..20 {
+        upsert(&node.engine, &range(20 * round..20 * (round + 1)), 0).expect("a write");
+        node.pass(1);
+    }
+    assert!(stopped_merges(node, 1).is_empty());
 }

@@ -120,7 +120,7 @@ impl Merges {
         let is_awaited = background.is_some_and(|of| of.disk_room().free_if_short().is_some())
             || self.base.view().segments.iter().any(is_loaded);
         let least = if is_awaited { MergePriority::Raised } else { MergePriority::Lowest };
-        let priority = self.queue.lock().priorities.of(inputs).max(least);
+        let priority = self.queue.lock().priorities.note_start(inputs).max(least);
         let own = pools.merge_at(priority);
         let own = own.inspect_err(|error| tracing::warn!("a merge runs slowly: {error}"));
         merge(own.as_deref().unwrap_or(pools.merge()))

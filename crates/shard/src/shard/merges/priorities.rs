@@ -5,12 +5,17 @@
 //! take. So each merge hands a priority to its output, by the share of its rows that were deleted while
 //! it ran. The system's scheduler then spreads the work evenly, and idle cores are still used.
 //!
-//! None of this is stored or agreed on. After a restart, all segments begin at the lowest priority.
+//! A thread cannot raise its priority, and cores that were idle for the last merge may be busy for the
+//! next. So the [`Pace`] of deletes gives each merge a least priority, also the first one.
+//!
+//! None of this is stored or agreed on.
 
+use super::pace::Pace;
 use super::{Merges, Queue};
 use std::collections::BTreeMap;
 use vicinal_exec::MergePriority;
 use vicinal_planner::DELETED_ONE_IN;
+use vicinal_segment::SegmentView;
 use vicinal_types::SegmentId;
 
 /// A merge should end before more than one in so many of its rows is deleted.
@@ -20,9 +25,12 @@ const LATE_ONE_IN: u64 = 10;
 /// The weights of two neighbouring priorities differ by a factor of three to seven.
 const EARLY_ONE_IN: u64 = 50;
 
-/// The segments whose next merge has more than the lowest priority.
 #[derive(Debug, Default)]
-pub(super) struct Priorities(BTreeMap<SegmentId, MergePriority>);
+pub(super) struct Priorities {
+    /// The segments whose present or next merge has more than the lowest priority.
+    raised: BTreeMap<SegmentId, MergePriority>,
+    pace: Pace,
+}
 
 /// The rows that a merge copies, and those of them that were deleted since it began.
 #[derive(Clone, Copy, Debug)]
@@ -54,35 +62,51 @@ impl Lag {
 
 impl Priorities {
     /// The priority of a merge of these segments.
-    pub(super) fn of(&self, inputs: &[SegmentId]) -> MergePriority {
-        let known = inputs.iter().filter_map(|input| self.0.get(input));
+    fn of(&self, inputs: &[SegmentId]) -> MergePriority {
+        let known = inputs.iter().filter_map(|input| self.raised.get(input));
         known.copied().max().unwrap_or(MergePriority::Lowest)
+    }
+
+    /// Notes that a merge of these segments begins, and returns its priority.
+    pub(super) fn note_start(&mut self, inputs: &[SegmentId]) -> MergePriority {
+        let priority = self.of(inputs).max(self.pace.priority());
+        if priority != MergePriority::Lowest {
+            self.raised.extend(inputs.iter().map(|input| (*input, priority)));
+        }
+        priority
     }
 
     /// Notes that a merge of these segments was stopped, because it was too slow.
     fn note_stop(&mut self, inputs: &[SegmentId]) {
-        self.0.extend(inputs.iter().map(|input| (*input, MergePriority::Highest)));
+        self.raised.extend(inputs.iter().map(|input| (*input, MergePriority::Highest)));
     }
 
     /// Notes that a merge has replaced its inputs, with an output if any row was left.
     pub(super) fn note_end(&mut self, inputs: &[SegmentId], output: Option<SegmentId>, lag: Lag) {
         let next = lag.next_priority(self.of(inputs));
-        self.0.retain(|segment, _| !inputs.contains(segment));
-        self.0.extend(output.filter(|_| next != MergePriority::Lowest).map(|id| (id, next)));
+        self.raised.retain(|segment, _| !inputs.contains(segment));
+        self.raised.extend(output.filter(|_| next != MergePriority::Lowest).map(|id| (id, next)));
     }
 }
 
 impl Merges {
+    /// Call this several times a second.
+    pub(super) fn note_deletions(&self) {
+        let deleted = |segment: &SegmentView| match segment {
+            SegmentView::Sealed(sealed) => u64::from(sealed.deleted_count),
+            SegmentView::Memory(_) => 0,
+        };
+        let deleted = self.base.view().segments.iter().map(deleted).sum();
+        let now = self.base.clock.now();
+        self.queue.lock().priorities.pace.note(now, deleted);
+    }
+
     /// Stops merges whose output would need another merge at once, because many of its rows are now
-    /// durably deleted. They begin again at the highest priority. A merge above the lowest priority is
-    /// never stopped, since none would end while rows are replaced at a steady rate.
+    /// deleted. They begin again at the highest priority. A merge above the lowest priority is never
+    /// stopped, since none would end while rows are replaced at a steady rate.
     pub(super) fn stop_obsolete_merges(&self) {
         let state = self.base.state.read();
-        let kept = |id: &SegmentId| {
-            let of = &state.sealed[state.sealed_at(*id)?];
-            let deleted = of.tombstones_up_to(state.durable).len() as u64;
-            Some(u64::from(of.view.file.rows.len()).saturating_sub(deleted))
-        };
+        let kept = |id: &SegmentId| Some(state.sealed[state.sealed_at(*id)?].view.live_count());
         let Queue { planned, priorities, .. } = &mut *self.queue.lock();
         for planned in planned.iter().filter(|planned| planned.is_running) {
             let inputs = &planned.merge.segments;
@@ -116,7 +140,7 @@ mod tests {
         let rising = [Lowest, Raised, Raised, Highest, Highest];
         let falling = [Highest, Raised, Lowest, Highest, Raised, Lowest];
         assert_eq!(Vec::from_iter(after), [&rising[..], &falling].concat());
-        assert!(priorities.0.is_empty(), "replaced segments are forgotten");
+        assert!(priorities.raised.is_empty(), "replaced segments are forgotten");
     }
 
     #[test]
