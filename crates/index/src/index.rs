@@ -187,6 +187,12 @@ impl Index {
         matches!(self.inner(), Self::Graph(graph) if graph.has_handicap())
     }
 
+    /// For a compact graph, the bits that the code of a vertex has for each dimension.
+    pub fn shared_bits(&self) -> Option<u8> {
+        let Self::Graph(graph) = self.inner() else { return None };
+        graph.shared_bits()
+    }
+
     /// Whether it is a graph with lists for filters that some percent of the rows pass.
     pub fn has_lists(&self) -> bool {
         matches!(self.inner(), Self::Graph(graph) if graph.has_lists())

@@ -52,6 +52,9 @@ pub enum Guide<'a> {
     Own,
     /// A walk. The effort is its first beam: the results that are nearer than its next candidate.
     Walk(Judge<'a>),
+    /// A walk without the mask, which then gathers allowed rows from the links around its end. The judge
+    /// sees the unfiltered walk. Only a compact graph has this way.
+    Gather(Judge<'a>),
     /// A scan of the codes of all allowed rows. The effort is the number of rows that are compared.
     Codes,
     /// A scan of the nearest lists. The effort is their number.

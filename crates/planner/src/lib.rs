@@ -19,7 +19,7 @@
 //!     Some(Calibration { k: 10, samples: 256, points, visits: &[] });
 //! let params = IndexParams::Graph(GraphParams::inlined(16, 128, 0));
 //! let (rows, vector) = (250_000, VectorType::new(128, ElementType::F32, Metric::L2)?);
-//! let index = Some(Indexed { rows, params, has_codes: true, has_lists: false, calibration, deleted: 0, verdicts: None });
+//! let index = Some(Indexed { calibration, ..Indexed::new(params, rows) });
 //! let row = MachineProfile::TYPICAL.row_cost(vector);
 //! let passing = Density::strewn(rows, rows);
 //! let segment = Segment { rows, passing, index, row, is_coded: false };

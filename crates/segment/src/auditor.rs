@@ -11,7 +11,9 @@ mod waiting;
 
 pub use cohort::Cohort;
 pub use far::FarAuditor;
-pub(crate) use reruns::{Find, finds_all, keys, reruns, run_once, spot, standing_by, standing_of};
+pub(crate) use reruns::{
+    Find, finds_all, keys, reruns, run_once, spot, standing_by, standing_of, walk_of,
+};
 pub(crate) use waiting::{Asked, Batch, Member, Served, Setting};
 
 use arc_swap::{ArcSwap, Guard};
@@ -166,7 +168,7 @@ impl Auditor {
         waiting.offer(hash, cohort, need, &asked);
         self.is_choosy[cohort.at()].store(!waiting.takes_any(cohort), Ordering::Relaxed);
         let do_rows_help = match group.route {
-            Route::Walk | Route::Lists | Route::Own => true,
+            Route::Walk | Route::Gather | Route::Lists | Route::Own => true,
             // Rows say nothing about the few queries that fall back on a scan of all codes.
             Route::Codes => group.halvings > 0,
             // A pass over the store is better spent on users' queries.

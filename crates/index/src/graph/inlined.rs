@@ -58,7 +58,7 @@ use crate::on_disk::OnDisk;
 use crate::pools::{Memory, Pools};
 use crate::rivals::Rivals;
 use crate::scan::exact;
-use crate::search::{Judge, Target};
+use crate::search::{Guide, Target};
 use crate::words::Words;
 use crate::{Attempt, Found, IndexError, Neighbor, Progress, Search, Section, Vectors, Work};
 use body::{Body, Inlined};
@@ -70,7 +70,7 @@ use origin::Origin;
 use stored::Own;
 use vicinal_distance::{PackedBits, kernels};
 use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Stopped, limits};
-use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk};
+use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk, Wanted};
 
 pub(crate) use build::Hints;
 pub(crate) use candidates::NEAR_ROWS;
@@ -229,6 +229,11 @@ impl Graph {
         matches!(&self.body, Body::Shared(shared) if shared.handicap > 0.0)
     }
 
+    pub(crate) fn shared_bits(&self) -> Option<u8> {
+        let Body::Shared(shared) = &self.body else { return None };
+        Some(shared.shape.bits[0] as u8)
+    }
+
     pub(crate) fn has_lists(&self) -> bool {
         self.lists.is_some()
     }
@@ -310,7 +315,7 @@ impl Graph {
                 let search = Search { effort: self.compared_after_scan(search), ..*search };
                 self.look(vectors, query, &search, scratch, cancel)?.into()
             }
-            Way::Walk => self.walked(vectors, target, search, None, scratch, cancel)?,
+            Way::Walk => self.walked(vectors, target, search, Guide::Own, scratch, cancel)?,
         };
         match neighbors {
             Some(neighbors) => Ok(Found { neighbors, work }),
@@ -324,7 +329,7 @@ impl Graph {
         vectors: &Vectors,
         Target { query, without }: Target<'_>,
         search: &Search<'_>,
-        judge: Option<Judge<'_>>,
+        guide: Guide<'_>,
         Memory { own: scratch, pools, rivals }: &mut Memory<'_, GraphScratch>,
         cancel: &Cancel,
     ) -> Result<Attempt, Stopped> {
@@ -344,8 +349,15 @@ impl Graph {
             expanded_max,
             ..Reach::new(search.effort, search.k, cancel)
         };
-        let reach = judge
-            .map_or_else(|| reach.among(passing, self.rows as usize), |judge| reach.judged(judge));
+        let reach = match guide {
+            Guide::Own => reach.among(passing, self.rows as usize),
+            Guide::Walk(judge) => reach.judged(judge),
+            Guide::Gather(judge) => {
+                let share = passing as f32 / self.rows as f32;
+                reach.judged(judge).gathering(Wanted { sift, share })
+            }
+            Guide::Codes | Guide::Lists => unreachable!("these are no walks"),
+        };
         // Under a handicap, a walk crosses many far vertices before it finds near ones. Rivals would
         // end it on the way.
         let others = (search.competes && !self.has_handicap()).then_some(&mut **rivals);
@@ -360,7 +372,7 @@ impl Graph {
             return Ok(Attempt { neighbors: None, work: *work });
         }
         // Rows that other segments have beaten are left on the disk.
-        let spares = (search.competes || judge.is_some())
+        let spares = (search.competes || reach.judge.is_some())
             && search.k < passing
             && vectors.on_disk().is_any();
         let elsewhere = if spares { rivals.answer() } else { &[] };
@@ -451,7 +463,10 @@ impl Graph {
                 scratch.query.rotate(kind, query, &self.origin);
                 scratch.judge(self.contrast, &reach);
                 shared.packer.prepare(&scratch.query, shared.shape.bits, &mut scratch.views);
-                walk.over_shared(shared, scratch, work)
+                match reach.gathered {
+                    Some(wanted) => walk.gather(shared, wanted, scratch, work),
+                    None => walk.over_shared(shared, scratch, work),
+                }
             }
         };
         if let Some(rivals) = rivals {

@@ -45,6 +45,7 @@ mod tests {
             params: IndexParams::Graph(GraphParams::inlined(16, 128, 0)),
             has_codes: true,
             has_lists: false,
+            shared_bits: None,
             calibration: Some(Calibration { k: 10, samples: 1_000, points, visits: &[] }),
             deleted: 0,
             verdicts: None,

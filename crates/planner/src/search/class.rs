@@ -37,6 +37,16 @@ pub enum Route {
     Own,
     /// A search of the lists of all far segments together.
     Far,
+    /// A walk over a compact graph that ignores the filter, and then gathers passing rows around its end.
+    /// Its classes go by that walk.
+    Gather,
+}
+
+impl Route {
+    /// Whether a search goes on from one rung to the next, instead of beginning again.
+    pub fn walks(self) -> bool {
+        matches!(self, Self::Walk | Self::Gather)
+    }
 }
 
 /// The part of a class that is known before the search.
@@ -120,6 +130,11 @@ impl Group {
         self.k().max(K_TOPS[2])
     }
 
+    /// The group of walks for as many rows, without a filter.
+    pub(crate) fn unfiltered(self) -> Self {
+        Self { route: Route::Walk, halvings: 0, ..self }
+    }
+
     /// All groups whose searches are the same but for the rows that they keep.
     pub(crate) fn twins(self) -> impl Iterator<Item = Self> {
         let bands = if self.k_band <= 2 { 0..=2 } else { self.k_band..=self.k_band };
@@ -152,7 +167,8 @@ impl Class {
     /// The reverse of [`numbers`](Self::numbers).
     pub fn from_numbers(numbers: [i8; 7]) -> Option<Self> {
         let [route, k_band, halvings, lead, favour, distance, contrast] = numbers;
-        let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own, Route::Far];
+        let routes =
+            [Route::Walk, Route::Codes, Route::Lists, Route::Own, Route::Far, Route::Gather];
         let route = routes.into_iter().find(|known| *known as i8 == route)?;
         let leads = [Lead::Alone, Lead::Hit, Lead::Ahead, Lead::Behind, Lead::Steep];
         let lead = leads.into_iter().find(|known| *known as i8 == lead)?;
@@ -165,6 +181,11 @@ impl Class {
     #[inline]
     pub(crate) fn key(self) -> u64 {
         self.numbers().iter().fold(0, |key, part| key << 8 | u64::from(part.cast_unsigned()))
+    }
+
+    /// The class of a walk that stands like this one, and has no filter.
+    pub(crate) fn unfiltered(self) -> Self {
+        Self { group: self.group.unfiltered(), favour: 0, ..self }
     }
 
     /// The class that lies so many bands of contrast and of distance away.

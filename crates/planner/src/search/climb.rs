@@ -5,9 +5,13 @@
 //! until several times the effort has found nothing new, and reports no bound. The less the few audits
 //! of its class say, the further it goes.
 //!
+//! A new index is audited only without a filter. So until a filter's own class is known, a walk under it
+//! goes a little further than an unfiltered one would, and reports no bound. Deletes count as a filter.
+//!
 //! Far segments are too slow for either. Their search takes one generous rung instead.
 
-use super::class::{Route, Sorter};
+use super::class::{Class, Group, Route, Sorter};
+use super::filters::looks_at_codes;
 use super::ladder::{Ladder, RUNGS};
 use super::recall::Recall;
 use super::verdicts::{Verdict, Verdicts};
@@ -34,6 +38,15 @@ const BLIND_BEAM_MIN: usize = 128;
 /// The same, and the time of a cheap scan, for a stranger: a query that is unlike all audited ones.
 const STRANGER_BEAM_MIN: usize = 1_024;
 const STRANGER_CHEAP_NANOS: u64 = 1_000_000;
+
+/// Without a bound, a walk under a filter ends so many rungs above an unfiltered one of its class. Unless
+/// it gathers, it adds another rung for so many halvings, because passing rows have fewer links to each other.
+const FILTERED_RUNGS: usize = 1;
+const HALVINGS_PER_RUNG: u8 = 2;
+
+/// Nor does a gathering end below this rung plus its halvings. Its class goes by the unfiltered answer,
+/// which may be a few siblings that are easy to find, while the passing rows lie beyond them.
+const GATHERED_RUNG_MIN: usize = 2;
 
 /// A far search of a stranger takes so many rungs more.
 const STRANGER_FAR_RUNGS: usize = 2;
@@ -131,14 +144,23 @@ impl Climb {
         let group = self.ladder.group;
         let route = match group.route {
             Route::Lists if group.halvings <= WALKED_HALVINGS_MAX => Route::Walk,
-            Route::Lists | Route::Walk if self.scans_codes() => Route::Codes,
-            Route::Lists | Route::Walk | Route::Codes | Route::Own | Route::Far => return None,
+            Route::Gather if !self.are_few() => Route::Walk,
+            Route::Lists | Route::Walk | Route::Gather if self.scans_codes() => Route::Codes,
+            Route::Lists | Route::Walk | Route::Gather | Route::Codes | Route::Own | Route::Far => {
+                return None;
+            }
         };
         let ladder = self.ladder.by(route);
         let usual =
             verdicts.usual(ladder.group, self.asked).map_or(FIRST_OF_CODES, |usual| usual.0);
         let first = if route == Route::Walk { 0 } else { usual };
         ladder.has(first).then_some(Self { ladder, first, effort_max: usize::MAX, ..*self })
+    }
+
+    /// Whether so few rows pass that a walk from one to the next costs more than their codes. The
+    /// query lies among other rows, so it would need a wide beam.
+    fn are_few(&self) -> bool {
+        looks_at_codes(BLIND_BEAM_MIN, self.ladder.rows, self.ladder.passing)
     }
 
     fn scans_codes(&self) -> bool {
@@ -153,6 +175,21 @@ impl Climb {
     fn scan_vertices(&self) -> u64 {
         let each = if self.scans_codes() { CODES_PER_VERTEX } else { ROWS_PER_VERTEX };
         self.ladder.passing / each + 2 * self.ladder.group.wanted() as u64
+    }
+}
+
+/// The verdicts that speak about one search at one rung.
+#[derive(Clone, Copy)]
+struct Known<'a> {
+    led: Option<&'a Verdict>,
+    alone: Option<&'a Verdict>,
+    /// That of walks without a filter. It gives no bound.
+    unfiltered: Option<&'a Verdict>,
+}
+
+impl<'a> Known<'a> {
+    fn all(self) -> impl Iterator<Item = &'a Verdict> {
+        [self.led, self.alone, self.unfiltered].into_iter().flatten()
     }
 }
 
@@ -222,17 +259,36 @@ impl<'a> Climber<'a> {
             return Step::End(recall);
         }
         let goal = (self.rung + 1..RUNGS).find(|rung| vouch(*rung).is_some());
+        let known = Known { led, alone, unfiltered: self.unfiltered(classes.alone) };
         match goal {
             Some(goal) if self.pays(goal, standing) => self.rise(goal),
-            _ if self.climb.blind.is_some() => self.go_far(is_known, [led, alone]),
+            _ if self.climb.blind.is_some() => self.go_far(is_known, known),
             Some(_) => self.give_up(standing),
             None if is_known => self.give_up(standing),
-            None => self.go_blind(standing, [led, alone]),
+            None => self.go_blind(standing, known),
         }
     }
 
+    /// What is known of unfiltered walks that stand like a filtered one. They say nothing if few rows
+    /// pass near the query.
+    fn unfiltered(&self, class: Class) -> Option<&'a Verdict> {
+        let is_alike = self.is_walk() && class.group.halvings > 0 && class.favour >= 0;
+        is_alike.then(|| self.verdicts.of(class.unfiltered())).flatten()
+    }
+
+    /// Whether a filtered walk has gone further than unfiltered ones like it need.
+    fn is_beyond_unfiltered(&self, verdict: &Verdict) -> bool {
+        let Group { route, halvings, .. } = self.climb.ladder.group;
+        if route == Route::Gather && self.rung < GATHERED_RUNG_MIN + usize::from(halvings) {
+            return false;
+        }
+        let sparser = if route == Route::Walk { halvings / HALVINGS_PER_RUNG } else { 0 };
+        let rung = self.rung.checked_sub(FILTERED_RUNGS + usize::from(sparser) + self.caution);
+        rung.is_some_and(|rung| verdict.marks[rung].vouch(self.climb.asked).is_some())
+    }
+
     fn is_walk(&self) -> bool {
-        self.climb.ladder.group.route == Route::Walk
+        self.climb.ladder.group.route.walks()
     }
 
     /// Whether the way to a rung is cheaper than giving up.
@@ -259,19 +315,19 @@ impl<'a> Climber<'a> {
 
     /// Whether no audit hints that a rung will do. In an index without any audits that would hold for
     /// all queries, and their effort would overload the node.
-    fn is_stranger(&self, verdicts: [Option<&Verdict>; 2], rung: usize) -> bool {
+    fn is_stranger(&self, known: Known<'_>, rung: usize) -> bool {
         let hints = |verdict: &Verdict| verdict.marks[rung].hints_at(self.climb.asked);
-        !self.verdicts.are_empty() && !verdicts.into_iter().flatten().any(hints)
+        !self.verdicts.are_empty() && !known.all().any(hints)
     }
 
     /// The step of a far search that no rung vouches for.
-    fn go_far(&mut self, is_known: bool, verdicts: [Option<&Verdict>; 2]) -> Step {
+    fn go_far(&mut self, is_known: bool, known: Known<'_>) -> Step {
         if !is_known {
             self.need = Need::Blind;
         }
         let last = self.climb.blind.filter(|_| !is_known).unwrap_or(self.climb.ladder.top());
         if self.rung < last {
-            let more = if self.is_stranger(verdicts, last) { STRANGER_FAR_RUNGS } else { 0 };
+            let more = if self.is_stranger(known, last) { STRANGER_FAR_RUNGS } else { 0 };
             self.rise((last + more).min(self.climb.ladder.top()))
         } else {
             Step::End(Recall::assumed(self.climb.asked))
@@ -279,21 +335,24 @@ impl<'a> Climber<'a> {
     }
 
     /// The step of a search whose class has too few audits.
-    fn go_blind(&mut self, standing: &Standing, verdicts: [Option<&Verdict>; 2]) -> Step {
+    fn go_blind(&mut self, standing: &Standing, known: Known<'_>) -> Step {
         self.need = Need::Blind;
-        let is_lost = self.is_walk() && self.is_stranger(verdicts, RUNGS - 1);
+        let is_lost = self.is_walk() && self.is_stranger(known, RUNGS - 1);
         if self.climb.scan_nanos <= if is_lost { STRANGER_CHEAP_NANOS } else { CHEAP_NANOS } {
             return self.give_up(standing);
+        }
+        let warns = |verdict: &Verdict| verdict.marks[self.rung].warns_of(self.climb.asked);
+        let is_warned = known.all().any(warns);
+        if !is_warned && known.unfiltered.is_some_and(|of| self.is_beyond_unfiltered(of)) {
+            return Step::End(Recall::assumed(self.climb.asked));
         }
         #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
         let stricter = ((0.05 / (1.0 - self.climb.asked)).log2() + 0.5) as usize;
         let needed = STEADY_RUNGS + stricter.min(RUNGS);
         let steady = self.rung - self.steady_since;
-        let is_stranger = self.is_stranger(verdicts, self.rung);
+        let is_stranger = self.is_stranger(known, self.rung);
         let beam_min = if is_stranger { STRANGER_BEAM_MIN } else { BLIND_BEAM_MIN };
-        let warns = |verdict: &Verdict| verdict.marks[self.rung].warns_of(self.climb.asked);
-        let is_warned = is_stranger && verdicts.into_iter().flatten().any(warns);
-        let is_wide = !is_warned && (!self.is_walk() || self.effort() >= beam_min);
+        let is_wide = !(is_stranger && is_warned) && (!self.is_walk() || self.effort() >= beam_min);
         let is_last = !self.climb.has(self.rung + 1);
         if is_wide && (steady >= needed || is_last && steady >= STEADY_RUNGS_MIN) {
             return Step::End(Recall::assumed(self.climb.asked));

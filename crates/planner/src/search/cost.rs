@@ -4,6 +4,7 @@
 use super::filters::RARITY_POWER;
 use super::reads::Reads;
 use super::steps::{Reach, Steps};
+use crate::machine::share_beyond_caches;
 use crate::{EffortUnit, Indexed, RowCost};
 use std::ops::AddAssign;
 use vicinal_types::{Density, FlatCodes, IndexParams};
@@ -67,17 +68,17 @@ impl Cost {
         Self::new(&Steps { nanos, bytes: (together + alone) * bytes, touched: 0.0, reads }, row)
     }
 
-    /// Looking at the 1-bit codes of the rows that pass, and comparing with the best.
-    pub(crate) fn of_codes(passing: u64, compared: u64, row: RowCost) -> Self {
+    /// Looking at an index's codes of the rows that pass, and comparing with the best.
+    pub(crate) fn of_codes(passing: u64, compared: u64, index: &Indexed<'_>, row: RowCost) -> Self {
         let (codes, compared) = (passing as f64, compared.min(passing) as f64);
-        let (code, bytes) = (row.dim / 8.0, row.bytes as f64);
-        let looked = codes * (CODE_WAIT_NANOS + CODE_BYTE_NANOS * code + CODE_NANOS * row.speed);
+        let bytes = row.bytes as f64;
+        let looked = codes * code_nanos(index, &row);
         // The expected number of codes that enter the list of the best, if they come in random
         // order.
         let kept = compared * (1.0 + (codes / compared.max(1.0)).max(1.0).ln());
         let nanos = looked + kept * KEPT_NANOS * row.speed + compared * row.scattered_nanos;
         let reads = Reads::scattered(compared, bytes, row.disk.rows);
-        let bytes = codes * code + compared * bytes;
+        let bytes = codes * code_bytes(index, &row) + compared * bytes;
         Self::new(&Steps { nanos, bytes, touched: 0.0, reads }, row)
     }
 
@@ -109,6 +110,26 @@ impl Cost {
         Self::new(&Steps::of(&index.params, reach, index.rows as f64, &row), row)
     }
 
+    /// Gathering the rows that pass around a walk with this beam. `visits` are those of both its walks.
+    pub(crate) fn of_gathering(
+        beam: usize,
+        visits: f64,
+        index: &Indexed<'_>,
+        passing: u64,
+        row: RowCost,
+    ) -> Self {
+        let rows = index.rows as f64;
+        let reach = Reach { effort: beam as f64, visits: Some(visits) };
+        let mut steps = Steps::of(&index.params, reach, rows, &row);
+        let met = (visits * MET_PER_VISIT).min(rows);
+        let links = (beam as f64 * rows / passing.max(1) as f64).min(met);
+        steps.nanos += met * code_nanos(index, &row)
+            + links * (LINKS_NANOS * row.speed + row.scattered.nanos(LINKS_BYTES));
+        steps.bytes += links * LINKS_BYTES;
+        steps.reads = steps.reads + Reads::scattered(links, LINKS_BYTES, row.disk.index);
+        Self::new(&steps, row)
+    }
+
     fn new(&Steps { nanos, bytes, touched, reads }: &Steps, row: RowCost) -> Self {
         let nanos = SEARCH_NANOS.saturating_add(whole(nanos));
         let waited = whole(touched * row.page_nanos + reads.nanos(&row.disk));
@@ -119,6 +140,24 @@ impl Cost {
             pages: whole(reads.pages().round()),
         }
     }
+}
+
+/// The size of the code that an index has of each row.
+fn code_bytes(index: &Indexed<'_>, row: &RowCost) -> f64 {
+    let dim =
+        if let IndexParams::Truncated(of) = index.params { of.dimensions.into() } else { row.dim };
+    dim / 8.0 * f64::from(index.shared_bits.unwrap_or(1))
+}
+
+/// The time to estimate the key of one passing row by that code.
+fn code_nanos(index: &Indexed<'_>, row: &RowCost) -> f64 {
+    let bytes = code_bytes(index, row);
+    if index.shared_bits.is_none() {
+        return CODE_WAIT_NANOS + CODE_BYTE_NANOS * bytes + CODE_NANOS * row.speed;
+    }
+    // They lie in the order of the vertices, not of the rows.
+    let waited = share_beyond_caches(index.rows as f64 * bytes) * row.scattered.nanos(bytes);
+    waited + (SHARED_NANOS + SHARED_BYTE_NANOS * bytes) * row.speed
 }
 
 impl AddAssign for Cost {
@@ -145,6 +184,18 @@ const CODE_NANOS: f64 = 4.0;
 const CODE_WAIT_NANOS: f64 = 2.0;
 const CODE_BYTE_NANOS: f64 = 0.06;
 const KEPT_NANOS: f64 = 16.0;
+
+/// The time to estimate a key from a compact graph's code that is in the cache. This and the next figures
+/// are of wordnet384 and xlmr250k.
+const SHARED_NANOS: f64 = 10.0;
+const SHARED_BYTE_NANOS: f64 = 0.15;
+
+/// The new vertices among the neighbours of one that is expanded.
+const MET_PER_VISIT: f64 = 18.0;
+
+/// The links of one vertex, and the time to test them against the filter.
+const LINKS_BYTES: f64 = 128.0;
+const LINKS_NANOS: f64 = 250.0;
 
 /// Rows per mask word, and the cost of reading one. This and the following figures, except
 /// [`RARITY_POWER`], come from `vicinal bench plans` over 50,000 rows of sift1m and of wordnet384
@@ -188,6 +239,7 @@ mod tests {
             params: IndexParams::Graph(params),
             has_codes: false,
             has_lists: false,
+            shared_bits: None,
             calibration: None,
             deleted: 0,
             verdicts: None,

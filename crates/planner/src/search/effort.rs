@@ -31,6 +31,8 @@ pub struct Indexed<'a> {
     pub has_codes: bool,
     /// Whether it also has lists, with which it scans only the codes of near rows.
     pub has_lists: bool,
+    /// For a compact graph, the bits of each dimension in these codes. Others have one bit.
+    pub shared_bits: Option<u8>,
     /// The curve for few neighbours over all rows, if measured.
     pub calibration: Option<Calibration<'a>>,
     /// What its audits have shown.
@@ -47,6 +49,7 @@ impl Indexed<'_> {
             params,
             has_codes,
             has_lists: false,
+            shared_bits: None,
             calibration: None,
             verdicts: None,
         }

@@ -37,7 +37,7 @@ impl Ladder {
         let group = Group::new(route, k, share);
         let wanted = group.wanted() as f32;
         let lowest = match (route, unit) {
-            (Route::Walk, _) => BEAM_PER_ROW * wanted,
+            (Route::Walk | Route::Gather, _) => BEAM_PER_ROW * wanted,
             (Route::Codes, _) => COMPARED_PER_ROW * wanted,
             // The lists that hold the nearest rows grow with the fourth root of their number.
             (Route::Lists, _) => (wanted / share).sqrt().sqrt(),
@@ -54,7 +54,9 @@ impl Ladder {
             // Beyond all lists, it still compares more rows.
             (Route::Far, _) => u64::MAX,
             (Route::Own, EffortUnit::Lists(lists)) => u64::from(lists.saturating_sub(1) / 2),
-            (Route::Walk | Route::Codes | Route::Own, _) => passing / ROWS_PER_CANDIDATE,
+            (Route::Walk | Route::Gather | Route::Codes | Route::Own, _) => {
+                passing / ROWS_PER_CANDIDATE
+            }
         };
         let highest = usize::try_from(highest).unwrap_or(usize::MAX).min(EFFORT_MAX);
         Self { group, rows, passing, lowest, highest }

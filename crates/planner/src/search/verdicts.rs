@@ -4,7 +4,7 @@
 //! missed. That is conformal risk control (Angelopoulos and others, 2022), with room for the
 //! differences within a class.
 
-use super::class::{Class, Group, Lead, Route};
+use super::class::{Class, Group, Lead};
 use super::ladder::RUNGS;
 use super::ledger::{Cell, Ledger, Tally};
 use super::recall::{Grounds, Recall};
@@ -109,8 +109,9 @@ struct Usual {
     group: Group,
     marks: [Mark; RUNGS],
     visits: [f32; RUNGS],
-    /// The stored rows that were audited.
+    /// The stored rows that were audited, and those together with the queries.
     rows: f32,
+    audits: f32,
 }
 
 /// The conclusions from a ledger.
@@ -179,6 +180,11 @@ impl Verdicts {
         self.group(group).map_or(0.0, |usual| usual.rows)
     }
 
+    /// All audits of a group.
+    pub(crate) fn audits(&self, group: Group) -> f32 {
+        self.group(group).map_or(0.0, |usual| usual.audits)
+    }
+
     /// The bytes that it takes.
     pub fn bytes(&self) -> usize {
         size_of_val(&self.keys[..]) + size_of_val(&self.verdicts[..]) + size_of_val(&self.usual[..])
@@ -190,7 +196,7 @@ impl Verdicts {
             class.group == group && !matches!(class.lead, Lead::Ahead | Lead::Behind)
         };
         let classes = Vec::from_iter(ledger.classes.iter().filter(|(class, _)| is_of(class)));
-        let share = if group.route == Route::Walk { USUAL_OF_WALKS } else { USUAL_OF_OTHERS };
+        let share = if group.route.walks() { USUAL_OF_WALKS } else { USUAL_OF_OTHERS };
         let marks = std::array::from_fn(|rung| {
             let mut marks = Vec::from_iter(classes.iter().map(|(class, cells)| {
                 let mark = self.of(**class).map_or(Mark::NOTHING, |verdict| verdict.marks[rung]);
@@ -211,7 +217,8 @@ impl Verdicts {
             cells.map(|cell| cell.visits * cell.both().audits).sum::<f32>() / audits.max(1.0)
         });
         let rows = classes.iter().map(|(_, cells)| cells[RUNGS - 1].rows.audits).sum();
-        Usual { group, marks, visits, rows }
+        let audits = classes.iter().map(|(_, cells)| cells[RUNGS - 1].both().audits).sum();
+        Usual { group, marks, visits, rows, audits }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Searches an index at one rung after another, as an audit does.
 
 use std::cell::Cell;
-use vicinal_index::{Attempt, Guide, Neighbor, Scratch, SearchError, Work};
+use vicinal_index::{Attempt, Guide, Judge, Neighbor, Scratch, SearchError, Work};
 use vicinal_planner::{Ladder, Rerun, Route};
 use vicinal_types::Standing;
 use xxhash_rust::xxh3::xxh3_64;
@@ -48,6 +48,12 @@ pub(crate) fn standing_by(ladder: &Ladder, key: impl Fn(usize) -> Option<f32>) -
     }
 }
 
+/// The way of a route that walks.
+pub(crate) fn walk_of<'a>(ladder: &Ladder, judge: Judge<'a>) -> Guide<'a> {
+    assert!(ladder.group.route.walks(), "other routes have no judge");
+    if ladder.group.route == Route::Gather { Guide::Gather(judge) } else { Guide::Walk(judge) }
+}
+
 /// Searches at one rung. Returns no standing if the route does not suit the query.
 pub(crate) fn run_once(
     ladder: &Ladder,
@@ -59,7 +65,7 @@ pub(crate) fn run_once(
         Route::Codes => Guide::Codes,
         Route::Lists => Guide::Lists,
         Route::Own | Route::Far => Guide::Own,
-        Route::Walk => {
+        Route::Walk | Route::Gather => {
             let reached = Cell::new(0);
             let last = Cell::new(None);
             let judge = |standing| {
@@ -67,7 +73,9 @@ pub(crate) fn run_once(
                 reached.set(reached.get() + 1);
                 (reached.get() <= rung).then(|| ladder.effort(reached.get()))
             };
-            return Ok((find(ladder.effort(0), Guide::Walk(&judge), scratch)?, last.get()));
+            let attempt = find(ladder.effort(0), walk_of(ladder, &judge), scratch)?;
+            let is_suited = ladder.group.route == Route::Walk || attempt.neighbors.is_some();
+            return Ok((attempt, last.get().filter(|_| is_suited)));
         }
     };
     let attempt = find(ladder.effort(rung), guide, scratch)?;

@@ -1,18 +1,20 @@
 //! Searching an index for a recall: from rung to rung, until its ledger lets the search end.
 
 use super::{Question, SegmentPlan};
-use crate::auditor::{Asked, Auditor, Cohort, Find, Served, Setting, run_once, standing_of};
+use crate::auditor::{
+    Asked, Auditor, Cohort, Find, Served, Setting, run_once, standing_of, walk_of,
+};
 use crate::scratches::Buffers;
 use crate::sealed::SealedView;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
-use vicinal_index::{Attempt, Gauge, Guide, Neighbor, Scratch, SearchError, Work};
-use vicinal_planner::{Climb, Climber, Grounds, Need, Recall, Rivalry, Route, Step};
+use vicinal_index::{Attempt, Gauge, Neighbor, Scratch, SearchError, Work};
+use vicinal_planner::{Climb, Climber, Grounds, Need, Recall, Rivalry, Step};
 use vicinal_types::Bitmap;
 
 /// How a climb has ended, for EXPLAIN.
 pub(super) const VOUCHED: &str = "it ended where checked searches like this one have found enough";
-const BLIND: &str = "no bound: too few searches like this one were checked yet; it went on until much more effort found nothing new";
+const BLIND: &str = "no bound: too few searches like this one were checked yet; it went further than unfiltered searches need, or until much more effort found nothing new";
 const SCANNED_BLIND: &str =
     "too few searches like this one were checked yet, so it scanned the rows that pass";
 const SCANNED: &str = "no effort below that of a scan is enough for searches like this one, so it scanned the rows that pass";
@@ -130,7 +132,7 @@ fn climb_route(
     find: Find<'_>,
     scratch: &mut Scratch,
 ) -> Result<(Attempt, Step), SearchError> {
-    if climb.ladder.group.route == Route::Walk {
+    if climb.ladder.group.route.walks() {
         let beam = climber.effort();
         let climber = RefCell::new(climber);
         let step = Cell::new(Step::GiveUp);
@@ -139,7 +141,7 @@ fn climb_route(
             step.set(climber.judge(&standing));
             matches!(step.get(), Step::Higher).then(|| climber.effort())
         };
-        return Ok((find(beam, Guide::Walk(&judge), scratch)?, step.get()));
+        return Ok((find(beam, walk_of(&climb.ladder, &judge), scratch)?, step.get()));
     }
     let mut work = Work::default();
     let mut before = None;

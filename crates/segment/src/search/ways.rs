@@ -218,6 +218,7 @@ pub(super) fn file_indexed<'a>(
     Indexed {
         deleted: sealed.deleted_count.into(),
         has_lists: index.has_lists(),
+        shared_bits: index.shared_bits(),
         calibration: built.curves.first().map(Calibration::of),
         verdicts: Some(verdicts),
         ..Indexed::new(index.params(), sealed.live_count())

@@ -132,6 +132,41 @@ fn rows_whose_siblings_fill_most_of_their_answer_vouch_for_no_other_query() {
 }
 
 #[test]
+fn the_first_searches_after_many_deletes_or_under_a_new_filter_do_little_more_work() {
+    // Four copies of each number keep all angles, and give the graph compact codes.
+    for copies in [1, 4] {
+        let row = |id| member(id, 60, 0.7).repeat(copies);
+        let near = |number: i64| {
+            let own = noise(6, 4 * ROWS + number).zip(member(97 * number, 60, 0.7));
+            Vec::from_iter(own.map(|(own, row)| row + 0.5 * own)).repeat(copies)
+        };
+        let engine = open(&SimDisk::new(1)).unwrap();
+        let index = IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() };
+        engine
+            .create_collection("", one_column(DIM * copies, Metric::Cosine, index), None)
+            .unwrap();
+        add_segment(&engine, 0..2 * ROWS, row);
+        let said = explain(&engine, Search::new(VectorInput::Floats(near(0)), 10), false);
+        assert_eq!(said.segments[0].index.ends_with("codes=compact"), copies == 4, "{said:?}");
+        // One request, so that no audit of these searches comes between them.
+        let work = |filter| {
+            let queries = VectorInput::Floats((0..20).flat_map(near).collect());
+            search(&engine, Search { filter, ..Search::new(queries, 10) }).report.distances
+        };
+        let at_rest = work(None);
+        delete(&engine, &Vec::from_iter((0..2 * ROWS).filter(|id| id % 5 < 2))).unwrap();
+        let some = || Some(filter("id % 2 == 0"));
+        // Two rungs more double the beam, and under a third of the rows pass.
+        let busy = [None, some()].map(work);
+        assert!(busy.iter().all(|rows| *rows <= 8 * at_rest), "{copies}: {busy:?} for {at_rest}");
+        let asked = |number| Search::new(VectorInput::Floats(near(number)), 10);
+        check(&engine, "deleted rows", asked);
+        check(&engine, "a filter", |number| Search { filter: some(), ..asked(number) });
+        engine.close();
+    }
+}
+
+#[test]
 fn a_query_between_tight_clusters_does_not_end_in_the_first() {
     let engine = declared(&SimDisk::new(1), IndexKind::Hnsw, Metric::L2);
     let row = |id| member(id, 200, 0.1);

@@ -29,8 +29,9 @@ impl Graph {
         match guide {
             _ if search.k == 0 => Ok(Attempt::default()),
             Guide::Own => self.search(vectors, target, search, scratch, cancel).map(Attempt::from),
-            Guide::Walk(judge) => {
-                self.walked(vectors, target, search, Some(judge), scratch, cancel)
+            Guide::Gather(_) if self.shared_bits().is_none() => Ok(Attempt::default()),
+            Guide::Walk(_) | Guide::Gather(_) => {
+                self.walked(vectors, target, search, guide, scratch, cancel)
             }
             Guide::Codes => {
                 let scratch = &mut scratch.part(|own| &mut own.coded);

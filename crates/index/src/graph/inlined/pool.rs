@@ -119,6 +119,10 @@ impl Pool {
         self.width > before
     }
 
+    pub(super) fn beam(&self) -> usize {
+        self.beam
+    }
+
     /// The nearest result.
     pub(super) fn first_of_answer(&self) -> Option<Ranked> {
         self.closed.first().copied()

@@ -74,6 +74,11 @@ impl Visits {
     }
 
     #[inline]
+    pub(super) fn is_expanded(&self, vertex: u32) -> bool {
+        self.state(vertex) == EXPANDED
+    }
+
+    #[inline]
     fn state(&self, vertex: u32) -> u64 {
         self.words[(vertex / PER_WORD) as usize] >> (vertex % PER_WORD * 2) & EXPANDED
     }

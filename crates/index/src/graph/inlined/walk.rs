@@ -11,9 +11,11 @@
 //!
 //! How a vertex is expanded depends on the codes: see `inlined` and `shared`.
 
+mod gather;
 mod inlined;
 mod shared;
 
+pub(super) use gather::Wanted;
 pub(super) use inlined::InlinedSteps;
 
 use super::code_scan::CodedScratch;
@@ -27,6 +29,7 @@ use crate::ivf::IvfScratch;
 use crate::neighbors::Ranked;
 use crate::rivals::Rivals;
 use crate::search::Judge;
+use gather::GatherScratch;
 use vicinal_distance::{Kernels, prefetch, prefetch_pages};
 use vicinal_types::{Cancel, Standing, Stopped};
 
@@ -57,6 +60,7 @@ pub(crate) struct GraphScratch {
     pool: Pool,
     pub(super) coded: CodedScratch,
     pub(super) lists: IvfScratch,
+    gathering: GatherScratch,
     /// Whether the last walk gave up before it finished.
     pub(super) has_given_up: bool,
     /// Whether the last walk ended because other segments have nearer rows.
@@ -119,6 +123,8 @@ pub(super) struct Reach<'a> {
     pub(super) expanded_max: u64,
     /// Decides where the walk ends. The effort is then its first beam.
     pub(super) judge: Option<Judge<'a>>,
+    /// The vertices to gather around the end of a walk over shared codes, if not all are wanted.
+    pub(super) gathered: Option<Wanted<'a>>,
     pub(super) cancel: &'a Cancel,
 }
 
@@ -142,6 +148,7 @@ impl<'a> Reach<'a> {
             sifted: &[],
             expanded_max,
             judge: None,
+            gathered: None,
             cancel,
         }
     }
@@ -149,6 +156,11 @@ impl<'a> Reach<'a> {
     /// The same walk, which only a judge ends.
     pub(super) fn judged(self, judge: Judge<'a>) -> Self {
         Self { judge: Some(judge), expanded_max: u64::MAX, ..self }
+    }
+
+    /// The same walk without its filter, which gathers some vertices where it ends.
+    pub(super) fn gathering(self, wanted: Wanted<'a>) -> Self {
+        Self { passes: None, sift: None, gathered: Some(wanted), ..self }
     }
 
     /// The equivalent reach when only `passing` of `vertices` vertices may be results. Those have

@@ -198,6 +198,47 @@ fn classes_and_rungs_stay_as_they_are() {
     assert_eq!(classes.alone.numbers(), [1, 6, 3, 0, -1, -2, 13]);
     assert_eq!(Class::from_numbers([1, 6, 3, 3, -1, -2, 20]), classes.led);
     assert_eq!(sorter.classes(&Standing { first: 0.15, ..standing(0.67) }).alone.numbers()[3], 4);
-    let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own];
-    assert_eq!(routes.map(|route| ladder.by(route).effort(3)), [170, 566, 15, 283]);
+    assert_eq!(Class::from_numbers([5, 2, 3, 0, 0, 0, 9]).unwrap().group.route, Route::Gather);
+    let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own, Route::Gather];
+    assert_eq!(routes.map(|route| ladder.by(route).effort(3)), [170, 566, 15, 283, 170]);
+}
+
+/// A climb among a share of the rows, and a query near which so many times that share pass.
+fn filtered(route: Route, one_in: u64, locally: f32, ledger: &Ledger) -> (usize, Option<Grounds>) {
+    let ladder = Ladder::new(route, EffortUnit::Candidates, 10, ROWS, ROWS / one_in);
+    let standing = Standing { passing_links: Some(locally / one_in as f32), ..standing(0.67) };
+    let (rungs, grounds) = run(Climb { ladder, ..climb(route, 10) }, ledger, standing);
+    (rungs.len() - 1, grounds)
+}
+
+#[test]
+fn a_new_filter_goes_a_little_further_than_unfiltered_walks_and_has_no_bound() {
+    let end = |route, one_in, locally| filtered(route, one_in, locally, &rows(500));
+    let unbounded = |rung| (rung, Some(Grounds::Assumed));
+    assert_eq!([2, 4, 16].map(|one_in| end(Route::Walk, one_in, 1.0)), [4, 5, 6].map(unbounded));
+    assert_eq!([2, 16].map(|one_in| end(Route::Gather, one_in, 1.0)), [4, 6].map(unbounded));
+    assert_eq!(end(Route::Walk, 2, 0.4), unbounded(15), "few rows pass near the query");
+}
+
+#[test]
+fn the_audits_of_a_filter_overrule_those_without_one() {
+    let ladder = Ladder::new(Route::Gather, EffortUnit::Candidates, 10, ROWS, ROWS / 4);
+    let sorter = ladder.sorter(BEARING, Rivalry::NONE);
+    let end = |count, whole| {
+        let standing = Standing { passing_links: Some(0.25), ..standing(0.67) };
+        let audit = Audit { sorter, ..audit(Route::Gather, standing, whole) };
+        filtered(Route::Gather, 4, 1.0, &booked(rows(500), count, &audit))
+    };
+    assert_eq!(end(12, 7), (7, Some(Grounds::Assumed)));
+    assert_eq!([end(25, 1), end(25, 7)], [1, 7].map(|rung| (rung, Some(Grounds::Rows(25)))));
+}
+
+#[test]
+fn a_gathering_gives_way_to_a_walk_or_to_the_codes_of_few_rows() {
+    let next = |one_in| {
+        let ladder = Ladder::new(Route::Gather, EffortUnit::Candidates, 10, ROWS, ROWS / one_in);
+        let next = Climb { ladder, ..climb(Route::Gather, 10) }.instead(&Verdicts::default());
+        next.unwrap().ladder.group.route
+    };
+    assert_eq!([2, 30].map(next), [Route::Walk, Route::Codes]);
 }

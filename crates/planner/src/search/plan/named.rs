@@ -37,11 +37,14 @@ pub(super) fn way(
         }
         if let Some(lists) = probed_lists(effort, k, rows, passing).filter(|_| has_lists) {
             let codes = listed_codes(lists, rows);
-            return by(Way::Codes, Cost::of_codes(codes, compared(effort, k), segment.row));
+            return by(
+                Way::Codes,
+                Cost::of_codes(codes, compared(effort, k), indexed, segment.row),
+            );
         }
         if looks_at_codes(effort, rows, passing) {
             let compared = compared_after_scan(effort, k, has_lists);
-            return by(Way::Codes, Cost::of_codes(passing, compared, segment.row));
+            return by(Way::Codes, Cost::of_codes(passing, compared, indexed, segment.row));
         }
     }
     let mut cost = Cost::of_index(effort, indexed, passing, segment.row);

@@ -14,6 +14,15 @@ const UNCHECKED: &str =
     "few searches for so many rows among so many were checked yet, so it may have no bound";
 const TOO_FEW: &str = "the effort needed would take in a large part of the rows that pass";
 
+/// A gathering needs a walk that meets some passing vertices. From here on, fewer than 2.2 % pass.
+const GATHERED_HALVINGS_MAX: u8 = 5;
+
+/// A gathering visits so many times the vertices of its unfiltered walk.
+const GATHERED_TIMES: f64 = 1.5;
+
+/// From so many audits on, a gathering is priced by its own usual rung.
+const SETTLED_AUDITS: f32 = 512.0;
+
 /// A search for a recall through one index.
 pub(super) struct Wish<'a> {
     pub(super) asked: f32,
@@ -42,10 +51,27 @@ impl Wish<'_> {
         if let Some(lists) = lists.filter(|_| indexed.has_lists) {
             let ladder = main.by(Route::Lists);
             candidates.push(self.way(Way::Codes, ladder, ladder.rung_of(lists).saturating_sub(1)));
+        } else if indexed.shared_bits.is_some() && main.group.halvings <= GATHERED_HALVINGS_MAX {
+            candidates.push(self.gathering(main.by(Route::Gather), main.rung_of(effort)));
         } else if !are_few {
             candidates.push(self.way(Way::Index, main, main.rung_of(effort)));
         }
         candidates.push(self.way(Way::Codes, main.by(Route::Codes), FIRST_OF_CODES));
+    }
+
+    /// A gathering needs about the rung of an unfiltered walk. Its own first audits vouch only for much
+    /// higher rungs, and a plan that went by them would turn to the codes for good.
+    fn gathering(&self, ladder: Ladder, forecast: usize) -> Candidate {
+        let Some(verdicts) = self.indexed.verdicts else {
+            return self.way(Way::Index, ladder, forecast);
+        };
+        let unfiltered = verdicts.usual(ladder.group.unfiltered(), self.asked);
+        let forecast = unfiltered.map_or(forecast, |(rung, _)| rung);
+        if verdicts.audits(ladder.group) >= SETTLED_AUDITS {
+            return self.way(Way::Index, ladder, forecast);
+        }
+        let predicted = self.predict(Way::Index, ladder, forecast, Recall::assumed(self.asked));
+        Candidate { way: Way::Index, predicted, reason: predicted.map_or(TOO_FEW, |_| UNCHECKED) }
     }
 
     /// A way at the rung that is usual by the ledger, or else at the one that was forecast.
@@ -61,6 +87,14 @@ impl Wish<'_> {
         Candidate { way, predicted, reason: predicted.map_or(TOO_FEW, |_| reason) }
     }
 
+    /// The visits of a walk without the filter: as audited, or as on the curve, or else its beam.
+    fn unfiltered_visits(&self, ladder: Ladder, rung: usize) -> f64 {
+        let beam = ladder.effort(rung);
+        let audited =
+            self.indexed.verdicts.and_then(|all| all.visits(ladder.group.unfiltered(), rung));
+        audited.or_else(|| self.indexed.visits(beam)).unwrap_or(beam as f64)
+    }
+
     fn predict(&self, way: Way, ladder: Ladder, rung: usize, recall: Recall) -> Option<Prediction> {
         let Self { asked, indexed, scan_nanos, .. } = *self;
         let row = self.segment.row;
@@ -69,9 +103,18 @@ impl Wish<'_> {
         let compared = compared(effort, ladder.group.wanted());
         let visits = indexed.verdicts.and_then(|all| all.visits(ladder.group, rung));
         let cost = match (route, visits) {
-            (Route::Codes, _) => Cost::of_codes(ladder.passing, effort as u64, row),
-            (Route::Lists, _) => Cost::of_codes(listed_codes(effort, ladder.rows), compared, row),
-            (Route::Own, _) if way == Way::Codes => Cost::of_codes(ladder.passing, compared, row),
+            (Route::Codes, _) => Cost::of_codes(ladder.passing, effort as u64, indexed, row),
+            (Route::Lists, _) => {
+                Cost::of_codes(listed_codes(effort, ladder.rows), compared, indexed, row)
+            }
+            (Route::Own, _) if way == Way::Codes => {
+                Cost::of_codes(ladder.passing, compared, indexed, row)
+            }
+            (Route::Gather, _) => {
+                let visits =
+                    visits.unwrap_or_else(|| self.unfiltered_visits(ladder, rung) * GATHERED_TIMES);
+                Cost::of_gathering(effort, visits, indexed, ladder.passing, row)
+            }
             (Route::Walk | Route::Own, Some(visits)) => {
                 let is_masked =
                     ladder.group.halvings > 0 && indexed.unit() == EffortUnit::Candidates;
@@ -86,9 +129,15 @@ impl Wish<'_> {
         let times = usize::try_from(scan_nanos.div_ceil(cost.latency_nanos)).unwrap_or(usize::MAX);
         let effort_max =
             if route == Route::Own { effort.saturating_mul(times) } else { usize::MAX };
-        let first = if route == Route::Walk { 0 } else { rung };
-        let has_codes = indexed.has_codes;
-        let climb = Climb { ladder, asked, first, effort_max, scan_nanos, has_codes, blind: None };
+        let climb = Climb {
+            ladder,
+            asked,
+            first: if route.walks() { 0 } else { rung },
+            effort_max,
+            scan_nanos,
+            has_codes: indexed.has_codes,
+            blind: None,
+        };
         Some(Prediction { plan: SearchPlan::Index { effort }, cost, recall, climb: Some(climb) })
     }
 }

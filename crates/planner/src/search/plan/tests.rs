@@ -29,6 +29,7 @@ fn planned(params: IndexParams, effort: Effort, passing: u64) -> Candidates {
         params,
         has_codes: params == GRAPH,
         has_lists: false,
+        shared_bits: None,
         calibration,
         deleted: 0,
         verdicts: None,
@@ -225,4 +226,37 @@ fn without_audits_no_plan_has_a_bound_and_more_recall_never_takes_less_effort() 
         });
         assert!(nanos.is_sorted() && nanos[0] < nanos[4], "{nanos:?}");
     }
+}
+
+/// The plan for a compact graph whose codes have so many bits.
+fn compact(bits: u8, passing: u64) -> Candidates {
+    let points = &[(16, 0.96), (32, 0.99)];
+    let calibration = Some(Calibration { k: 10, samples: 1_000, points, visits: &[] });
+    let index = Some(Indexed { shared_bits: Some(bits), calibration, ..Indexed::new(GRAPH, ROWS) });
+    let passing = Density::strewn(passing, ROWS);
+    plan_search(
+        Effort::DEFAULT,
+        10,
+        &Segment { rows: ROWS, passing, index, row: row(), is_coded: false },
+    )
+}
+
+#[test]
+fn a_compact_graph_gathers_unless_nearly_all_or_very_few_rows_pass() {
+    let route = |passing| compact(2, passing).best().climb.unwrap().ladder.group.route;
+    assert_eq!([ROWS, ROWS - 50, ROWS * 4 / 5].map(route), [Route::Walk; 3]);
+    assert_eq!([ROWS * 2 / 3, ROWS / 4, ROWS / 8].map(route), [Route::Gather; 3]);
+    assert_eq!(ways(&compact(2, ROWS / 50)), [Way::Codes, Way::Survivors]);
+    assert_eq!(compact(2, ROWS - 50).best().plan, compact(2, ROWS).best().plan);
+}
+
+#[test]
+fn codes_cost_by_their_bytes() {
+    let nanos = |ways: Candidates| {
+        let codes = ways.all().iter().find(|way| way.way == Way::Codes).unwrap();
+        codes.predicted.unwrap().cost.nanos
+    };
+    let [two, eight] = [2, 8].map(|bits| nanos(compact(bits, ROWS / 10)));
+    let one = nanos(planned(GRAPH, Effort::DEFAULT, ROWS / 10));
+    assert!(2 * one < two && 2 * two < eight, "{one}, {two}, {eight}");
 }

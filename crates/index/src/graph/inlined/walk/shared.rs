@@ -28,6 +28,13 @@ const GLEANED_ERRORS: f32 = 1.5;
 /// A vertex is gleaned once the records of so many others have been asked for.
 const GLEANED_AHEAD: usize = 4;
 
+/// The errors of the first codes of the vertices that were expanded.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Errors {
+    squares: f32,
+    count: u32,
+}
+
 impl Walk<'_, Contiguous<'_>> {
     /// Walks from the nearest landmarks and leaves the results in the scratch.
     pub(in crate::graph::inlined) fn over_shared(
@@ -36,17 +43,43 @@ impl Walk<'_, Contiguous<'_>> {
         scratch: &mut GraphScratch,
         work: &mut Work,
     ) -> Result<(), Stopped> {
-        let last = u32::try_from(self.vertices.saturating_sub(1)).expect("vertices fit 32 bits");
-        self.seed(shared, last, scratch);
-        let mut squared_errors = 0.0;
+        let mut errors = Errors::default();
+        self.seed(shared, scratch);
+        let ended = self.steps(shared, |_, _| (), &mut errors, scratch, work);
+        work.estimates += scratch.estimates.len() as u64;
+        if !scratch.has_given_up {
+            work.estimates += self.glean(shared, errors, scratch) as u64;
+        }
+        ended
+    }
+
+    /// The vertex that stands in for those that damaged records name.
+    #[inline]
+    pub(super) fn last(&self) -> u32 {
+        u32::try_from(self.vertices.saturating_sub(1)).expect("vertices fit 32 bits")
+    }
+
+    /// Walks from the candidates in the scratch. `keep` gets the vertices that were met, and the place
+    /// of the first new one. It may remove new ones, which are then not estimated.
+    #[inline]
+    pub(super) fn steps(
+        &self,
+        shared: &Shared,
+        keep: impl Fn(&mut Vec<u32>, usize),
+        errors: &mut Errors,
+        scratch: &mut GraphScratch,
+        work: &mut Work,
+    ) -> Result<(), Stopped> {
+        let last = self.last();
         let refill = |scratch: &mut GraphScratch| {
             let above = std::mem::replace(&mut scratch.kept_up_to, f32::INFINITY);
             self.offer_met(shared, 0..scratch.estimates.len(), above, scratch);
         };
-        let ended = self.run(scratch, work, refill, |candidate, next, scratch| {
+        self.run(scratch, work, refill, |candidate, next, scratch| {
             next.inspect(|next| prefetch(self.records.record(*next)));
             let (record, before) = (self.records.record(candidate.id()), scratch.met.len());
             scratch.visits.meet(shared.links(record), last, &mut scratch.met);
+            keep(&mut scratch.met, before);
             let all = scratch.met.len();
             // The last step reads its own neighbours too.
             let (to, early) =
@@ -57,7 +90,8 @@ impl Walk<'_, Contiguous<'_>> {
                 self.ask_sifted(&scratch.met[before..]);
             }
             let (width, bound) = (scratch.pool.width(), scratch.pool.bound());
-            squared_errors += self.refine(shared, candidate, record, scratch).powi(2);
+            errors.squares += self.refine(shared, candidate, record, scratch).powi(2);
+            errors.count += 1;
             let from = scratch.estimates.len();
             if scratch.pool.width() > width {
                 // No step would offer the vertices beyond the former bound again.
@@ -72,17 +106,12 @@ impl Walk<'_, Contiguous<'_>> {
             );
             shared.ask(&met[late..]);
             self.offer_met(shared, from..to, f32::NEG_INFINITY, scratch);
-        });
-        work.estimates += scratch.estimates.len() as u64;
-        if !scratch.has_given_up {
-            let error = (squared_errors / scratch.found.len() as f32).sqrt();
-            work.estimates += self.glean(shared, GLEANED_ERRORS * error, scratch) as u64;
-        }
-        ended
+        })
     }
 
     /// Makes the nearest landmarks that pass candidates.
-    fn seed(&self, shared: &Shared, last: u32, scratch: &mut GraphScratch) {
+    pub(super) fn seed(&self, shared: &Shared, scratch: &mut GraphScratch) {
+        let last = self.last();
         let GraphScratch { met, estimates, pool, views, visits, .. } = scratch;
         let (landmarks, mut seeds) = (shared.landmarks.get(), Seeds::default());
         met.clear();
@@ -116,24 +145,32 @@ impl Walk<'_, Contiguous<'_>> {
         record: &[u8],
         scratch: &mut GraphScratch,
     ) -> f32 {
-        let (GraphScratch { query, views, .. }, vertex) = (&*scratch, candidate.id());
+        let views = &scratch.views;
+        let vertex = candidate.id();
         let mut estimate = [candidate.key()];
         if shared.handicap > 0.0 {
             shared.estimate(views, &[vertex], &mut estimate);
         }
         let key = shared.refined(views, estimate[0], record);
-        let rank = if shared.handicap > 0.0 {
-            handicapped(shared.handicap, (query, views), shared.code(vertex), key)
-        } else {
-            key
-        };
-        self.close(Ranked::new(key, vertex), rank, scratch);
+        let found = Ranked::new(key, vertex);
+        self.close(found, Self::rank(shared, found, scratch), scratch);
         key - estimate[0]
+    }
+
+    /// The key by which the pool ranks a vertex that was found.
+    #[inline]
+    pub(super) fn rank(shared: &Shared, found: Ranked, scratch: &GraphScratch) -> f32 {
+        let GraphScratch { query, views, .. } = scratch;
+        if shared.handicap > 0.0 {
+            handicapped(shared.handicap, (query, views), shared.code(found.id()), found.key())
+        } else {
+            found.key()
+        }
     }
 
     /// Offers some of the vertices that were met, if the pool would rank them `above` a key.
     #[inline]
-    fn offer_met(
+    pub(super) fn offer_met(
         &self,
         shared: &Shared,
         some: Range<usize>,
@@ -162,7 +199,13 @@ impl Walk<'_, Contiguous<'_>> {
 
     /// Adds the vertices to the results that were met but not expanded, and whose estimate is within
     /// a margin of the answer. Returns their number.
-    fn glean(&self, shared: &Shared, margin: f32, scratch: &mut GraphScratch) -> usize {
+    pub(super) fn glean(
+        &self,
+        shared: &Shared,
+        errors: Errors,
+        scratch: &mut GraphScratch,
+    ) -> usize {
+        let margin = GLEANED_ERRORS * (errors.squares / errors.count as f32).sqrt();
         let GraphScratch { met, estimates, pool, views, visits, found, .. } = scratch;
         let Some(mut bound) = pool.answer_bound() else { return 0 };
         if shared.handicap > 0.0 {
