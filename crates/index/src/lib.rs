@@ -89,7 +89,9 @@ pub use far::{Allowed, BuiltLists, Estimates, FarLists, ListPiece, Probe, RowSou
 pub use flat::{Flat, FlatCoded};
 pub use format::{Section, section};
 pub use gauge::Gauge;
-pub use graph::inlined::{Former, Graph, GrowingRecords, GrowingRows};
+pub use graph::inlined::{
+    Extension, ExtensionSearch, Former, Graph, GrowingRecords, GrowingRows, Vicinity,
+};
 pub use graph::layered::{GrowingHnsw, Hnsw, HnswParams};
 pub use graph::paged::Paged;
 pub use index::{Index, IndexParams, Truncated};

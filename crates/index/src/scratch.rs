@@ -4,7 +4,7 @@
 //! index searched. All kinds share the pools of buffers and the rivals.
 
 use crate::flat::FlatScratch;
-use crate::graph::inlined::GraphScratch;
+use crate::graph::inlined::{Extension, GraphScratch, Vicinity};
 use crate::graph::layered::HnswScratch;
 use crate::graph::paged::PagedScratch;
 use crate::ivf::IvfScratch;
@@ -46,6 +46,18 @@ impl Scratch {
     /// [compete](crate::Search::competes).
     pub fn forget_rivals(&mut self) {
         self.rivals.forget();
+        self.kinds.graph.vicinities.forget();
+    }
+
+    /// Takes the vicinity that a search of an extension's base has
+    /// [kept](crate::Search::keeps_vicinity) for the present query.
+    pub fn take_vicinity(&mut self, extension: &Extension) -> Option<Vicinity> {
+        self.kinds.graph.vicinities.take(extension.base())
+    }
+
+    /// Puts a vicinity back, for other extensions of the same base.
+    pub fn put_vicinity(&mut self, vicinity: Vicinity) {
+        self.kinds.graph.vicinities.put(vicinity);
     }
 
     /// Adds the results of a non-competing search to the rivals.

@@ -32,6 +32,9 @@ pub struct Search<'a> {
     /// The caller compares all results again. So they may be more than `k`, in any order, and their
     /// keys may be estimates.
     pub is_shortlist: bool,
+    /// A walk over an [extensible](crate::Index::is_extensible) graph leaves its
+    /// [vicinity](crate::Scratch::take_vicinity) in the scratch, until the rivals are forgotten.
+    pub keeps_vicinity: bool,
 }
 
 /// The query of a search in a graph.
@@ -99,6 +102,7 @@ impl Search<'_> {
             competes: false,
             partial_ok: false,
             is_shortlist: false,
+            keeps_vicinity: false,
         }
     }
 

@@ -1,10 +1,70 @@
-//! Searches of rows that have no [`Index`](crate::Index) yet: growing graphs and codes.
+//! Searches of rows that have no [`Index`](crate::Index) yet: extensions, growing graphs and codes.
 
 use crate::{
-    Attempt, FlatCoded, Found, GrowingHnsw, GrowingRecords, GrowingRows, Judge, Scratch, Search,
-    Vectors,
+    Attempt, Extension, ExtensionSearch, FlatCoded, Former, Found, Graph, GrowingHnsw,
+    GrowingRecords, GrowingRows, Index, IndexError, Judge, Scratch, Search, Vectors, Work,
 };
-use vicinal_types::{Cancel, Stopped};
+use vicinal_types::{Bitmap, Cancel, Stopped, VectorType};
+
+impl Index {
+    /// Whether it can be the base of an [`Extension`]: a compact graph without a handicap.
+    pub fn is_extensible(&self) -> bool {
+        matches!(self, Self::Graph(graph) if graph.is_extensible())
+    }
+
+    fn as_base(&self) -> &Graph {
+        let Self::Graph(graph) = self else { panic!("a base is a graph of records") };
+        graph
+    }
+}
+
+/// All calls get the index that it was made with, or a copy of that.
+impl Extension {
+    /// An empty extension with room for `capacity` rows of the base's type.
+    ///
+    /// # Errors
+    /// [`IndexError::NoMemory`] if the system is out of memory.
+    ///
+    /// # Panics
+    /// If the base is not [extensible](Index::is_extensible).
+    pub fn new(base: &Index, kind: VectorType, capacity: u32) -> Result<Self, IndexError> {
+        Self::of(base.as_base(), kind, capacity)
+    }
+
+    /// Inserts the next row. `row` gives the stored bytes of every row up to it, and `live` has those that
+    /// are not deleted.
+    ///
+    /// # Panics
+    /// If there is no room for another row.
+    pub fn insert_next<'v>(
+        &self,
+        base: &Index,
+        row: impl Fn(u32) -> &'v [u8],
+        live: Option<&Bitmap>,
+    ) -> Work {
+        self.insert_with(base.as_base(), row, live)
+    }
+
+    /// Walks until a judge is content. Without a vicinity, it has no answer unless it finds `k` rows.
+    ///
+    /// # Errors
+    /// As [`GrowingRecords::search`], which also says when it panics.
+    pub fn attempt<'v>(
+        &self,
+        base: &Index,
+        search: &ExtensionSearch<'_, impl Fn(u32) -> &'v [u8]>,
+        scratch: &mut Scratch,
+        cancel: &Cancel,
+    ) -> Result<Attempt, Stopped> {
+        let scratch = &mut scratch.lend(|kinds| &mut kinds.graph);
+        self.attempt_with(base.as_base(), search, scratch, cancel)
+    }
+
+    /// As [`Former::growing`].
+    pub fn former<'a>(&'a self, base: &'a Index, kept: &'a [u32], first_row: u32) -> Former<'a> {
+        Former::extension(self, base.as_base(), kept, first_row)
+    }
+}
 
 impl GrowingRecords {
     /// Finds the nearest rows below `visible`, which must not exceed an earlier result of

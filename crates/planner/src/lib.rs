@@ -52,6 +52,7 @@ pub use figures::{Figures, Wishes, front};
 pub use index::choice::{IndexChoice, choose_index, choose_instead, shortfall, weigh_indexes};
 pub use index::declaration::{
     GROWING_GRAPH_ROWS_MIN, INTERIM_ROWS_MIN, are_equal, choose_growing, choose_interim,
+    extends_graph,
 };
 pub use index::facts::{Hardness, SegmentFacts};
 pub use index::forecast::IndexForecast;

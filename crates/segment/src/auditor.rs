@@ -12,7 +12,7 @@ mod waiting;
 pub use cohort::Cohort;
 pub use far::FarAuditor;
 pub(crate) use reruns::{
-    Find, finds_all, keys, reruns, run_once, spot, standing_by, standing_of, walk_of,
+    Find, finds_all, keys, reruns, reruns_until, run_once, spot, standing_by, standing_of, walk_of,
 };
 pub(crate) use waiting::{Asked, Batch, Member, Served, Setting};
 
@@ -93,6 +93,12 @@ impl Auditor {
         self.verdicts.store(Arc::new(Verdicts::new(&books.ledger)));
     }
 
+    /// Keeps what an extension of this index has learned about onward walks, for the next one.
+    pub(crate) fn keep_onward(&self, extension: &Self) {
+        let lessons = extension.ledger();
+        self.books.lock().ledger.take_onward(&lessons);
+    }
+
     /// Lets searches go by the audits that were booked.
     pub fn publish(&self) {
         self.amend(|_| ());
@@ -137,6 +143,7 @@ impl Auditor {
         let added = caution.load(Ordering::Relaxed);
         let watch = books.watches[asked.cohort.at()].get_or_insert_default();
         let Some(Served { rung, bound }) = asked.served else { return };
+        let bound = audit.least_left(bound);
         if watch.add(audit.missed_at(rung), bound) {
             books.ledger.count_queries_as(KEPT_AUDITS);
             if books.watches.iter().flatten().count() > 1 {
@@ -171,6 +178,8 @@ impl Auditor {
             Route::Walk | Route::Gather | Route::Lists | Route::Own => true,
             // Rows say nothing about the few queries that fall back on a scan of all codes.
             Route::Codes => group.halvings > 0,
+            // Only a search has a walk to go on from.
+            Route::Onward => false,
             // A pass over the store is better spent on users' queries.
             Route::Far => false,
         };

@@ -5,7 +5,7 @@ mod far;
 use crate::auditor::{Asked, Auditor, Batch, Find, Setting, keys, reruns, spot};
 use crate::memory::{GrowingGraph, MemoryView};
 use crate::sealed::{BuiltIndex, PartialIndex};
-use crate::view::SegmentView;
+use crate::view::{SegmentView, View};
 use std::sync::Arc;
 use vicinal_index::{
     Index, Neighbor, RowQueries, Scratch, Search, SearchError, Vectors, recall_of, truths,
@@ -64,6 +64,18 @@ impl SegmentView {
     }
 }
 
+impl View {
+    /// Hands what an extension has learned to its base. That ledger is stored, and later extensions begin
+    /// with it.
+    pub fn keep_lessons(&self, extension: &GrowingGraph) {
+        for segment in &self.segments {
+            let SegmentView::Sealed(sealed) = segment else { continue };
+            let bases = sealed.indexes.iter().filter(|built| built.is_base_of(extension));
+            bases.for_each(|built| built.auditor.keep_onward(&extension.auditor));
+        }
+    }
+}
+
 impl Audited<'_> {
     /// The keeper of its ledger.
     pub fn auditor(&self) -> &Auditor {
@@ -96,10 +108,7 @@ impl Audited<'_> {
                 auditing.book(&batch, None, scratch)?;
             }
             (Self::Growing(graph, memory), Batch::Queries(all)) => {
-                for asked @ Asked { query, setting, rivalry, .. } in all {
-                    let audit = graph.audit(memory, query, setting, *rivalry, scratch, cancel)?;
-                    auditor.book(&audit, asked);
-                }
+                graph.audit_searches(memory, all, scratch, cancel)?;
             }
             // It cannot hide a row, and audits some just before it takes them in.
             (Self::Growing(..), Batch::Rows { .. }) => return Ok(AuditCount::default()),

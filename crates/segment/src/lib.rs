@@ -21,6 +21,7 @@ mod far;
 mod fetch;
 mod filters;
 mod index_copies;
+mod index_forms;
 mod labels;
 mod late_swap;
 mod memory;
@@ -57,6 +58,7 @@ pub use filters::{
     without_keys,
 };
 pub use index_copies::{HotIndex, HotMemory};
+pub use index_forms::IndexRef;
 pub use labels::{KeptLabels, Labels};
 pub use memory::{Chunk, GrowingGraph, MemorySegment, MemoryView, PlacedChunk, Retained};
 pub use multi::{MultiFound, MultiQuery, MultiQuestion, MultiSearch};
@@ -67,7 +69,7 @@ pub use postings::{KeptRows, Recipe, Shelf, StoredMulti, StoredPostings};
 pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
 pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
 pub use sealed::{
-    BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory, IndexRef, PartialIndex,
+    BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory, PartialIndex,
     ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, Written, dropped,
     read_names, write_names, write_segment,
 };

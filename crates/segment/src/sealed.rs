@@ -10,7 +10,7 @@ mod scalar_indexes;
 mod stored_index;
 
 pub use format::{Dropped, Written, dropped, read_names, write_names, write_segment};
-pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth};
+pub use index::{BuiltIndex, Claim, FilterHistory, PartialIndex, Worth};
 pub use part::{Downloaded, SegmentPart};
 pub use scalar_indexes::ScalarIndexes;
 pub use stored_index::StoredIndex;

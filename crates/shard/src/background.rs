@@ -151,6 +151,7 @@ pub struct Background {
     side_builders: Workers,
     mergers: Workers,
     growers: Workers,
+    auditors: Workers,
     scalar_builders: Workers,
     analysers: Workers,
     transfers: Arc<Transfers>,
@@ -204,6 +205,7 @@ impl Background {
             side_builders: start("beside", 0, SIDE_BUILDS)?,
             mergers: start("merge", 0, options.build_workers)?,
             growers: start("grow", GROW_NICE, 1)?,
+            auditors: start("audit", GROW_NICE, 1)?,
             scalar_builders: start("scalar", 0, 1)?,
             analysers: start("words", 0, 1)?,
             transfers: Transfers::new(carriers, Arc::clone(&options.disk_room)),
@@ -239,7 +241,7 @@ impl Background {
             JobKind::Build => self.builders.step(),
             JobKind::SideBuild => self.side_builders.step(),
             JobKind::Merge => self.mergers.step(),
-            JobKind::Grow => self.growers.step(),
+            JobKind::Grow => self.growers.step() || self.auditors.step(),
             JobKind::ScalarBuild => self.scalar_builders.step() || self.analysers.step(),
             JobKind::Transfer => self.transfers.step(),
             JobKind::Store => self.store_workers.step(),
@@ -259,6 +261,7 @@ impl Background {
             ("side_build", &self.side_builders),
             ("merge", &self.mergers),
             ("grow", &self.growers),
+            ("audit", &self.auditors),
             ("scalar_build", &self.scalar_builders),
             ("transfer", self.transfers.workers()),
             ("store", &self.store_workers),
@@ -365,6 +368,11 @@ impl Background {
     /// codes, lists, and graphs over segments in memory.
     pub(crate) fn growers(&self) -> &Workers {
         &self.growers
+    }
+
+    /// The worker that asks queries again. New rows would wait behind it in the growers' queue.
+    pub(crate) fn auditors(&self) -> &Workers {
+        &self.auditors
     }
 
     /// The worker that builds indexes of scalar columns.
@@ -485,6 +493,7 @@ impl Background {
         self.side_builders.stop();
         self.mergers.stop();
         self.growers.stop();
+        self.auditors.stop();
         self.scalar_builders.stop();
         self.analysers.stop();
         self.store_workers.stop();

@@ -190,8 +190,13 @@ impl Request {
     fn named(&self, segment: &SegmentView) -> (SegmentState, String) {
         match segment {
             SegmentView::Memory(memory) => {
-                let has_graph = memory.graph(self.column).is_some();
-                let index = if has_graph { "HNSW in memory" } else { "FLAT" };
+                let index = match memory.graph(self.column) {
+                    Some(graph) if graph.is_extension() => {
+                        "HNSW in memory, linked to the graph of a sealed segment"
+                    }
+                    Some(_) => "HNSW in memory",
+                    None => "FLAT",
+                };
                 let state =
                     if memory.is_frozen { SegmentState::Frozen } else { SegmentState::Growing };
                 (state, index.to_owned())

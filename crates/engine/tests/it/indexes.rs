@@ -2,6 +2,7 @@
 
 mod changing;
 mod choices;
+mod extensions;
 mod growing;
 mod json_paths;
 mod learning;

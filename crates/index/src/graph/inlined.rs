@@ -14,10 +14,12 @@
 mod body;
 mod build;
 mod candidates;
+mod chains;
 mod code_scan;
 mod contrast;
 mod draft;
 mod encode;
+mod extension;
 mod format;
 mod former;
 mod growing;
@@ -70,15 +72,17 @@ use origin::Origin;
 use stored::Own;
 use vicinal_distance::{PackedBits, kernels};
 use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Stopped, limits};
-use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk, Wanted};
+use walk::{Contiguous, GraphId, InlinedSteps, Reach, Sift, Walk, Wanted};
 
 pub(crate) use build::Hints;
 pub(crate) use candidates::NEAR_ROWS;
+pub use extension::{Extension, ExtensionSearch};
 pub use former::Former;
 pub use growing::{GrowingRecords, GrowingRows};
 pub(crate) use regions::has_far_clusters;
 pub(crate) use twins::TWINS_MAX;
 pub(crate) use walk::GraphScratch;
+pub use walk::Vicinity;
 
 /// Expanding one vertex costs as much as scanning this many rows.
 const ROWS_PER_VERTEX: u64 = 8;
@@ -89,6 +93,7 @@ const HOT_ORDER_BYTES_MIN: usize = 1 << 20;
 /// A graph as it is stored and searched.
 #[derive(Clone, Debug)]
 pub struct Graph {
+    id: GraphId,
     params: GraphParams,
     rows: u32,
     body: Body,
@@ -378,6 +383,9 @@ impl Graph {
         let elsewhere = if spares { rivals.answer() } else { &[] };
         let neighbors = self.nearest(vectors, (query, elsewhere), search, scratch, pools, work);
         if neighbors.len() == search.k || scratch.is_beaten || work.is_cut {
+            if search.keeps_vicinity && self.is_extensible() {
+                scratch.keep_vicinity(self.id, reach.gathered.is_some());
+            }
             return Ok(Attempt { neighbors: Some(neighbors), work: *work });
         }
         pools.put_results(neighbors);

@@ -9,6 +9,7 @@ mod data;
 mod deadlines;
 mod duplicates;
 mod edges;
+mod extension;
 mod gathered;
 mod golden;
 mod graph;

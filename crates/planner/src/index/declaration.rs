@@ -76,6 +76,17 @@ pub fn are_equal(a: IndexParams, b: IndexParams) -> bool {
 /// dimensions, scanning this many rows takes as long as a walk.
 pub const GROWING_GRAPH_ROWS_MIN: u64 = 4_096;
 
+/// Rows in memory are linked to a sealed graph from one in so many of its rows on, and from this number.
+/// Fewer would seldom be in an answer, and audits could not show how much of them a walk misses.
+const EXTENDING_ONE_IN: u64 = 64;
+const EXTENDING_ROWS_MIN: u64 = 512;
+
+/// Whether so many rows in memory are linked to a sealed graph of `base_rows` rows.
+pub fn extends_graph(rows: u64, base_rows: u64, spec: &IndexSpec) -> bool {
+    let least = (base_rows / EXTENDING_ONE_IN).clamp(EXTENDING_ROWS_MIN, GROWING_GRAPH_ROWS_MIN);
+    rows >= least && spec.kind != IndexKind::Flat
+}
+
 /// Maximum candidates kept while inserting into a growing graph. The graph is only searched for
 /// minutes, and every insertion takes time from searches.
 const GROWING_EF_CONSTRUCTION_MAX: u32 = 64;

@@ -17,6 +17,10 @@ const STEEP_GAIN: f32 = 0.25;
 /// Or if it has so many times the contrast of that row. In many dimensions all contrasts are low.
 const STEEP_TIMES: f32 = 1.5;
 
+/// Fresh rows lie thick around a query if they gain this part of the contrast that the answer lacked
+/// without them. That takes most of the answer.
+const FRESH_GAIN: f32 = 0.1;
+
 /// Bands of contrast are twentieths up to this one. Each later band is twice as close to 1.
 const FINE_FROM: f32 = 0.9;
 const CONTRAST_MAX: f32 = 26.0;
@@ -40,12 +44,15 @@ pub enum Route {
     /// A walk over a compact graph that ignores the filter, and then gathers passing rows around its end.
     /// Its classes go by that walk.
     Gather,
+    /// A walk through fresh rows that goes on where the walk over their sealed graph has ended. Its rungs
+    /// are multiples of that walk's beam, and it owes only rows that beat that walk's results.
+    Onward,
 }
 
 impl Route {
     /// Whether a search goes on from one rung to the next, instead of beginning again.
     pub fn walks(self) -> bool {
-        matches!(self, Self::Walk | Self::Gather)
+        matches!(self, Self::Walk | Self::Gather | Self::Onward)
     }
 }
 
@@ -82,11 +89,13 @@ pub struct Class {
     pub group: Group,
     /// What helps them.
     pub lead: Lead,
-    /// Whether more rows pass near the query than elsewhere (1), or fewer (-1, -2).
+    /// Whether more rows pass near the query than elsewhere (1), or fewer (-1, -2). For an onward walk,
+    /// whether fresh rows lie thick around it (1).
     pub favour: i8,
     /// The query's distance from the mean of the rows, in factors of √2.
     pub distance: i8,
-    /// The band of the contrast of the last wanted row.
+    /// The band of the contrast of the last wanted row. The beam of an onward walk follows that already,
+    /// so it has the band of the recall that the beam was chosen for.
     pub contrast: i8,
 }
 
@@ -167,8 +176,15 @@ impl Class {
     /// The reverse of [`numbers`](Self::numbers).
     pub fn from_numbers(numbers: [i8; 7]) -> Option<Self> {
         let [route, k_band, halvings, lead, favour, distance, contrast] = numbers;
-        let routes =
-            [Route::Walk, Route::Codes, Route::Lists, Route::Own, Route::Far, Route::Gather];
+        let routes = [
+            Route::Walk,
+            Route::Codes,
+            Route::Lists,
+            Route::Own,
+            Route::Far,
+            Route::Gather,
+            Route::Onward,
+        ];
         let route = routes.into_iter().find(|known| *known as i8 == route)?;
         let leads = [Lead::Alone, Lead::Hit, Lead::Ahead, Lead::Behind, Lead::Steep];
         let lead = leads.into_iter().find(|known| *known as i8 == lead)?;
@@ -204,12 +220,19 @@ pub struct Sorter {
     bearing: Bearing,
     distance: i8,
     pub(crate) rivalry: Rivalry,
+    /// For an onward walk, the band of the recall that was asked for.
+    pub(crate) recall_band: Option<i8>,
+}
+
+/// Two bands halve the misses. As with contrast, walks of a lower band miss more.
+pub(crate) fn recall_band(asked: f32) -> i8 {
+    whole(-2.0 * (1.0 - asked).log2(), 0.0, CONTRAST_MAX)
 }
 
 impl Sorter {
     pub(crate) fn new(group: Group, share: f32, bearing: Bearing, rivalry: Rivalry) -> Self {
         let distance = whole(2.0 * bearing.distance.log2() + 0.5, -6.0, 6.0);
-        Self { group, share, bearing, distance, rivalry }
+        Self { group, share, bearing, distance, rivalry, recall_band: None }
     }
 
     pub(crate) fn classes(&self, standing: &Standing) -> Classes {
@@ -220,18 +243,25 @@ impl Sorter {
             _ => 1,
         };
         let Self { group, distance, .. } = *self;
-        let contrast = self.band(standing.last);
+        let contrast = self.recall_band.unwrap_or_else(|| self.band(standing.last));
         let first = self.bearing.contrast(standing.first);
         let last = self.bearing.contrast(standing.last);
         let lack = |contrast: f32| (1.0 - contrast).abs();
         let is_steep =
             first - last > STEEP_GAIN * lack(last) || last > 0.0 && first > STEEP_TIMES * last;
         let lead = if is_steep { Lead::Steep } else { Lead::Alone };
-        let alone = Class { group, lead, favour, distance, contrast };
         let bar = self.rivalry.bar;
+        let is_onward = group.route == Route::Onward;
+        let favour = if is_onward {
+            let before = self.bearing.contrast(bar);
+            i8::from(bar == f32::INFINITY || last - before > FRESH_GAIN * lack(before))
+        } else {
+            favour
+        };
+        let alone = Class { group, lead, favour, distance, contrast };
         let led = if standing.last.is_finite() && lack(first) < HIT_LACK * lack(last) {
             Some(Class { lead: Lead::Hit, ..alone })
-        } else if bar < standing.last {
+        } else if bar < standing.last && !is_onward {
             let lead = if bar < standing.first { Lead::Behind } else { Lead::Ahead };
             Some(Class { lead, contrast: self.band(bar), ..alone })
         } else {

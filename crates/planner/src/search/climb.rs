@@ -8,6 +8,8 @@
 //! A new index is audited only without a filter. So until a filter's own class is known, a walk under it
 //! goes a little further than an unfiltered one would, and reports no bound. Deletes count as a filter.
 //!
+//! An onward walk through fresh rows never ends without a bound. It gives up, and is audited.
+//!
 //! Far segments are too slow for either. Their search takes one generous rung instead.
 
 use super::class::{Class, Group, Route, Sorter};
@@ -139,6 +141,12 @@ impl Climb {
         Self { first: usual.map_or(blind, |(rung, _)| rung), blind: Some(blind), ..self }
     }
 
+    /// The same search through an extension, after its base was walked with this beam.
+    pub fn onward(&self, beam: usize) -> Option<Self> {
+        let ladder = self.ladder.onward(beam, self.asked);
+        ladder.has(0).then_some(Self { ladder, first: 0, ..*self })
+    }
+
     /// The climb that follows if this one gives up. `None` stands for a scan of the rows.
     pub fn instead(&self, verdicts: &Verdicts) -> Option<Self> {
         let group = self.ladder.group;
@@ -146,7 +154,13 @@ impl Climb {
             Route::Lists if group.halvings <= WALKED_HALVINGS_MAX => Route::Walk,
             Route::Gather if !self.are_few() => Route::Walk,
             Route::Lists | Route::Walk | Route::Gather if self.scans_codes() => Route::Codes,
-            Route::Lists | Route::Walk | Route::Gather | Route::Codes | Route::Own | Route::Far => {
+            Route::Lists
+            | Route::Walk
+            | Route::Gather
+            | Route::Codes
+            | Route::Own
+            | Route::Far
+            | Route::Onward => {
                 return None;
             }
         };
@@ -263,6 +277,9 @@ impl<'a> Climber<'a> {
         match goal {
             Some(goal) if self.pays(goal, standing) => self.rise(goal),
             _ if self.climb.blind.is_some() => self.go_far(is_known, known),
+            _ if self.climb.ladder.group.route == Route::Onward => Step::GiveUp,
+            // The first audits of a filter's class vouch only for rungs that are far too high.
+            Some(_) if !is_known && known.unfiltered.is_some() => self.go_blind(standing, known),
             Some(_) => self.give_up(standing),
             None if is_known => self.give_up(standing),
             None => self.go_blind(standing, known),

@@ -1,6 +1,6 @@
 //! The efforts at which a search for a recall may end.
 
-use super::class::{Group, Rivalry, Route, Sorter};
+use super::class::{Group, Rivalry, Route, Sorter, recall_band};
 use super::unit::{EffortUnit, rounded_up};
 use vicinal_types::Bearing;
 use vicinal_types::limits::EFFORT_MAX;
@@ -28,6 +28,8 @@ pub struct Ladder {
     lowest: f32,
     /// Beyond this effort, the index is of no use.
     highest: usize,
+    /// For an onward walk, the band of the recall that was asked for.
+    recall_band: Option<i8>,
 }
 
 impl Ladder {
@@ -37,7 +39,7 @@ impl Ladder {
         let group = Group::new(route, k, share);
         let wanted = group.wanted() as f32;
         let lowest = match (route, unit) {
-            (Route::Walk | Route::Gather, _) => BEAM_PER_ROW * wanted,
+            (Route::Walk | Route::Gather | Route::Onward, _) => BEAM_PER_ROW * wanted,
             (Route::Codes, _) => COMPARED_PER_ROW * wanted,
             // The lists that hold the nearest rows grow with the fourth root of their number.
             (Route::Lists, _) => (wanted / share).sqrt().sqrt(),
@@ -54,17 +56,26 @@ impl Ladder {
             // Beyond all lists, it still compares more rows.
             (Route::Far, _) => u64::MAX,
             (Route::Own, EffortUnit::Lists(lists)) => u64::from(lists.saturating_sub(1) / 2),
-            (Route::Walk | Route::Gather | Route::Codes | Route::Own, _) => {
+            (Route::Walk | Route::Gather | Route::Onward | Route::Codes | Route::Own, _) => {
                 passing / ROWS_PER_CANDIDATE
             }
         };
         let highest = usize::try_from(highest).unwrap_or(usize::MAX).min(EFFORT_MAX);
-        Self { group, rows, passing, lowest, highest }
+        Self { group, rows, passing, lowest, highest, recall_band: None }
     }
 
     /// The ladder of the same search on another route of a graph of records.
     pub(crate) fn by(&self, route: Route) -> Self {
         Self::new(route, EffortUnit::Candidates, self.group.k(), self.rows, self.passing)
+    }
+
+    /// The ladder of the same search, if it goes on from a walk that has ended at this beam.
+    pub(crate) fn onward(&self, beam: usize, asked: f32) -> Self {
+        Self {
+            lowest: beam as f32,
+            recall_band: Some(recall_band(asked)),
+            ..self.by(Route::Onward)
+        }
     }
 
     /// The effort of a rung in one of the far segments that share this ladder, which has so many lists.
@@ -107,6 +118,9 @@ impl Ladder {
 
     /// The sorter for one query.
     pub fn sorter(&self, bearing: Bearing, rivalry: Rivalry) -> Sorter {
-        Sorter::new(self.group, self.passing as f32 / self.rows as f32, bearing, rivalry)
+        let share = self.passing as f32 / self.rows as f32;
+        let mut sorter = Sorter::new(self.group, share, bearing, rivalry);
+        sorter.recall_band = self.recall_band;
+        sorter
     }
 }

@@ -1,6 +1,6 @@
 //! What the audits of one index have missed, by class and rung.
 
-use super::class::{Class, Group, Lead, Sorter};
+use super::class::{Class, Group, Lead, Route, Sorter};
 use super::ladder::RUNGS;
 use std::collections::BTreeMap;
 use vicinal_types::Standing;
@@ -127,6 +127,17 @@ impl Audit {
         self.rerun(rung).map_or(0.0, |rerun| self.tally(rerun, group.k(), rivalry.bar).missed)
     }
 
+    /// The share of the whole answer that must be left, if this search has a bound. An onward walk may
+    /// miss only of its own part.
+    pub fn least_left(&self, bound: f32) -> f32 {
+        let Sorter { group, rivalry, .. } = self.sorter;
+        if group.route != Route::Onward {
+            return bound;
+        }
+        let owed = self.truth.len().min(group.k()) as f32 / group.k() as f32;
+        1.0 - (1.0 - bound) * owed.max(OWED_ANYWAY * rivalry.share)
+    }
+
     /// What a search has missed of the `k` nearest rows, as far as their keys are at most `bar`. Any
     /// of several equally near rows counts as right.
     fn tally(&self, rerun: &Rerun, k: usize, bar: f32) -> Tally {
@@ -191,13 +202,14 @@ impl Ledger {
         }
     }
 
-    /// What it says about an index of the same kind with so many times the rows.
+    /// What it says about an index of the same kind with so many times the rows. The rungs of onward
+    /// walks follow another walk, and stay.
     #[must_use]
     pub fn grown(mut self, times: f32) -> Self {
         #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
         let later = ((RUNGS_PER_DOUBLING * times.log2() + 0.49) as usize).min(RUNGS);
         let weight = if later == 0 { AUDITS_MAX / 2.0 } else { INHERITED_MAX };
-        for cells in self.classes.values_mut() {
+        for (_, cells) in self.classes.iter_mut().filter(|(class, _)| !is_onward(class)) {
             cells.rotate_right(later);
             cells[..later].fill(Cell::default());
             for cell in cells.iter_mut() {
@@ -206,6 +218,21 @@ impl Ledger {
             }
         }
         self
+    }
+
+    /// What it says about an index in which stored rows miss so many times as much.
+    #[must_use]
+    pub fn missing(mut self, times: f32) -> Self {
+        for Cell { rows, .. } in self.classes.values_mut().flat_map(|cells| cells.iter_mut()) {
+            rows.missed = rows.owed.min(rows.missed * times);
+        }
+        self
+    }
+
+    /// Takes the audits of onward walks from another ledger, in place of its own.
+    pub fn take_onward(&mut self, other: &Self) {
+        let onward = other.classes.iter().filter(|(class, _)| is_onward(class));
+        self.classes.extend(onward.map(|(class, cells)| (*class, cells.clone())));
     }
 
     /// Takes the audits of users' queries from another ledger, in place of its own.
@@ -218,4 +245,8 @@ impl Ledger {
             }
         }
     }
+}
+
+fn is_onward(class: &Class) -> bool {
+    class.group.route == Route::Onward
 }

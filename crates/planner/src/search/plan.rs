@@ -6,7 +6,7 @@ mod recalled;
 use super::climb::Climb;
 use super::cost::Cost;
 use super::effort::Indexed;
-use super::unit::EffortUnit;
+use super::unit::{EffortUnit, USUAL_K};
 use crate::{Recall, RowCost};
 use vicinal_types::{Density, Effort};
 
@@ -177,6 +177,21 @@ impl Candidates {
             if coded > 0 {
                 walk.cost += Cost::of_coded_scan(coded, row);
             }
+        }
+        self
+    }
+
+    /// Lowers the cost of the walk through an extension to that of going on from its base's walk. For a
+    /// recall, it expands about as many vertices as it wants rows.
+    #[must_use]
+    pub fn going_onward(mut self, k: usize, index: &Indexed<'_>, row: RowCost) -> Self {
+        let walks = self.ways[..self.count].iter_mut().filter(|way| way.way == Way::Index);
+        for walk in walks.filter_map(|way| way.predicted.as_mut()) {
+            let visits = match (walk.plan, walk.climb) {
+                (SearchPlan::Index { effort }, None) => effort / 2,
+                _ => k.max(USUAL_K),
+            };
+            walk.cost = walk.cost.cheaper(Cost::of_visits(visits, visits as f64, index, row));
         }
         self
     }

@@ -4,7 +4,7 @@
 //! missed. That is conformal risk control (Angelopoulos and others, 2022), with room for the
 //! differences within a class.
 
-use super::class::{Class, Group, Lead};
+use super::class::{Class, Group, Lead, Route};
 use super::ladder::RUNGS;
 use super::ledger::{Cell, Ledger, Tally};
 use super::recall::{Grounds, Recall};
@@ -45,6 +45,9 @@ const ALLOWANCE_MAX: f32 = 0.2;
 
 /// Below this allowance, which takes eight audits, they hint at what a search finds.
 const HINT_ALLOWANCE: f32 = 0.15;
+
+/// What the default recall allows to be missed.
+const KNOWN_ALLOWANCE: f32 = 0.05;
 
 /// The usual rung suits this share of the searches. A walk only predicts its cost by it. Other
 /// searches begin there, and begin again if it is too low.
@@ -158,6 +161,12 @@ impl Verdicts {
     /// Whether nothing at all was audited, as in an index of an earlier release.
     pub(crate) fn are_empty(&self) -> bool {
         self.keys.is_empty()
+    }
+
+    /// Whether most onward walks of some group have a rung that vouches for the usual recall.
+    pub fn know_onward_walks(&self) -> bool {
+        let onward = self.usual.iter().filter(|usual| usual.group.route == Route::Onward);
+        onward.flat_map(|usual| &usual.marks).any(|mark| mark.allowance < KNOWN_ALLOWANCE)
     }
 
     fn group(&self, group: Group) -> Option<&Usual> {

@@ -65,7 +65,7 @@ pub(crate) fn run_once(
         Route::Codes => Guide::Codes,
         Route::Lists => Guide::Lists,
         Route::Own | Route::Far => Guide::Own,
-        Route::Walk | Route::Gather => {
+        Route::Walk | Route::Gather | Route::Onward => {
             let reached = Cell::new(0);
             let last = Cell::new(None);
             let judge = |standing| {
@@ -91,13 +91,24 @@ pub(crate) fn reruns(
     visits_of: impl Fn(&Work) -> u64,
     scratch: &mut Scratch,
 ) -> Result<Vec<Option<Rerun>>, SearchError> {
+    let Some(truth) = truth.get(..ladder.group.wanted()).map(keys) else { return Ok(Vec::new()) };
+    reruns_until(ladder, &truth, find, visits_of, scratch)
+}
+
+/// The same until rows with these ascending keys are found.
+pub(crate) fn reruns_until(
+    ladder: &Ladder,
+    truth: &[f32],
+    find: Find<'_>,
+    visits_of: impl Fn(&Work) -> u64,
+    scratch: &mut Scratch,
+) -> Result<Vec<Option<Rerun>>, SearchError> {
     let mut reruns = Vec::new();
-    let Some(truth) = truth.get(..ladder.group.wanted()).map(keys) else { return Ok(reruns) };
     for rung in (0..).take_while(|rung| ladder.has(*rung)) {
         let (Attempt { neighbors, work }, standing) = run_once(ladder, rung, find, scratch)?;
         let keys = keys(neighbors.as_deref().unwrap_or_default());
         neighbors.into_iter().for_each(|rows| scratch.give_back(rows));
-        let is_last = finds_all(&keys, &truth);
+        let is_last = finds_all(&keys, truth);
         reruns.push(standing.map(|standing| Rerun { standing, keys, visits: visits_of(&work) }));
         if is_last {
             break;

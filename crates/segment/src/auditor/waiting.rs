@@ -4,6 +4,7 @@ use super::cohort::{COHORTS, Cohort};
 use crate::pack::FarColumns;
 use std::collections::HashSet;
 use std::sync::{Arc, Weak};
+use vicinal_index::Vicinity;
 use vicinal_planner::{Climb, Climber, Ladder, Need, Rivalry, Step};
 use vicinal_types::Bitmap;
 
@@ -56,6 +57,8 @@ pub(crate) struct Asked {
     pub(crate) setting: Setting,
     /// The segments of a far search, the largest first. Its setting then has only the ladder.
     pub(crate) members: Vec<Member>,
+    /// Where an onward walk has begun.
+    pub(crate) vicinity: Option<Box<Vicinity>>,
     pub(crate) cohort: Cohort,
     pub(crate) rivalry: Rivalry,
     pub(crate) served: Option<Served>,
@@ -79,6 +82,7 @@ impl Asked {
             query: query.to_vec(),
             setting,
             members: Vec::new(),
+            vicinity: None,
             cohort,
             rivalry: Rivalry::NONE,
             served: None,
@@ -167,6 +171,7 @@ impl Waiting {
         let mask_bytes: usize = new.map(|mask| mask.len() / 8).sum();
         self.bytes +=
             size_of::<Asked>() + size_of_val(&asked.members[..]) + asked.query.len() + mask_bytes;
+        self.bytes += asked.vicinity.as_ref().map_or(0, |vicinity| vicinity.kept_bytes());
         self.fair[asked.cohort.at()] += usize::from(asked.is_fair);
         self.queries.push(asked);
     }

@@ -1,14 +1,21 @@
 //! Graphs over segments in memory: searched while rows are inserted, and after the
 //! segment was sealed until its file has an index of its own.
+//!
+//! Such a graph extends that of a sealed segment if one is suitable. Otherwise it stands alone.
+
+mod audits;
 
 use super::MemoryView;
-use crate::auditor::{Auditor, Find, Setting, keys, reruns, spot};
+use crate::auditor::Auditor;
+use crate::index_forms::IndexForms;
 use crate::rows::Stretch;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use vicinal_index::{
-    Attempt, Gauge, GrowingHnsw, GrowingRecords, GrowingRows, Guide, HnswParams, IndexError,
-    Scratch, Search, SearchError, TopK, Vectors, Work, scan,
+    Attempt, Extension, ExtensionSearch, Gauge, GrowingHnsw, GrowingRecords, GrowingRows, Guide,
+    HnswParams, Index, IndexError, Judge, Scratch, Search, Vectors, Vicinity,
 };
-use vicinal_planner::{Audit, Calibration, Indexed, Rivalry, Verdicts};
+use vicinal_planner::{Calibration, Indexed, Verdicts};
 use vicinal_types::{Cancel, ColumnId, ElementType, GraphParams, IndexParams, Stopped, VectorType};
 
 /// The recall assumed for a graph of records at a named effort. It is that of word vectors,
@@ -23,12 +30,6 @@ const OF_RECORDS: Calibration<'_> = Calibration {
 /// Rows sampled for a graph to learn the distribution of the data.
 const SAMPLE_ROWS: u32 = 4_096;
 
-/// Rows that are audited each time the graph doubles. That costs a twentieth of the inserts.
-const AUDITED_ROWS: u32 = 256;
-
-/// Searches learn of so many of these audits at a time.
-const PUBLISHED_TOGETHER: u32 = 16;
-
 /// A graph over a vector column of a segment in memory.
 #[derive(Debug)]
 pub struct GrowingGraph {
@@ -38,6 +39,8 @@ pub struct GrowingGraph {
     graph: Kind,
     pub(crate) gauge: Gauge,
     pub(crate) auditor: Auditor,
+    /// Whether a search has lately walked it from the start.
+    is_walked: AtomicBool,
 }
 
 /// The first rows of a view, all of which are in its graph.
@@ -45,10 +48,14 @@ pub struct GrowingGraph {
 pub(crate) struct Linked<'a> {
     pub(crate) view: &'a MemoryView,
     pub(crate) visible: u32,
+    /// For an extension, where the walk over its base has ended.
+    pub(crate) vicinity: Option<&'a Vicinity>,
 }
 
 #[derive(Debug)]
 enum Kind {
+    /// Beside a compact graph. It finds nothing once that is gone.
+    Extension { fresh: Box<Extension>, base: Weak<IndexForms> },
     /// For all vectors except binary ones.
     Records(Box<GrowingRecords>),
     /// For binary vectors.
@@ -77,12 +84,66 @@ impl GrowingGraph {
             let graph = Kind::Records(Box::new(GrowingRecords::new(params, &sample, capacity)?));
             (graph, IndexParams::Graph(params))
         };
-        Ok(Self { column, params, graph, gauge: Gauge::new(&sample), auditor: Auditor::default() })
+        Ok(Self::of(column, params, graph, &sample))
+    }
+
+    /// An empty extension of a sealed graph. The view has rows with the column.
+    pub(crate) fn extending(
+        column: ColumnId,
+        base: &Arc<IndexForms>,
+        view: &MemoryView,
+        capacity: u32,
+    ) -> Result<Self, IndexError> {
+        let first = view.stretches(column, 0..view.row_count).next().expect("there are rows");
+        let kind = first.part.vectors.vector_type();
+        let fresh = Box::new(Extension::new(&base.mapped, kind, capacity)?);
+        let graph = Kind::Extension { fresh, base: Arc::downgrade(base) };
+        Ok(Self::of(column, base.mapped.params(), graph, &sample(view, column, kind)?))
+    }
+
+    fn of(column: ColumnId, params: IndexParams, graph: Kind, sample: &Vectors) -> Self {
+        let gauge = Gauge::new(sample);
+        let is_walked = AtomicBool::new(false);
+        Self { column, params, graph, gauge, auditor: Auditor::default(), is_walked }
+    }
+
+    /// The keeper of its ledger.
+    pub fn auditor(&self) -> &Auditor {
+        &self.auditor
+    }
+
+    /// Whether it extends a sealed graph.
+    pub fn is_extension(&self) -> bool {
+        matches!(self.graph, Kind::Extension { .. })
+    }
+
+    pub(crate) fn extends(&self, index: &Arc<IndexForms>) -> bool {
+        matches!(&self.graph, Kind::Extension { base, .. } if base.as_ptr() == Arc::as_ptr(index))
+    }
+
+    /// The extension and its base, if it is one and that still exists.
+    pub fn with_base(&self) -> Option<(&Extension, Index)> {
+        let Kind::Extension { fresh, base } = &self.graph else { return None };
+        Some((fresh, base.upgrade()?.index().clone()))
+    }
+
+    /// Takes the vicinity of the present query in its base, if that was walked.
+    pub(crate) fn take_vicinity(&self, scratch: &mut Scratch) -> Option<Vicinity> {
+        let Kind::Extension { fresh, .. } = &self.graph else { return None };
+        scratch.take_vicinity(fresh)
+    }
+
+    /// Notes that a search for a recall walks it from the start.
+    pub(crate) fn note_walk(&self) {
+        if !self.is_walked.load(Ordering::Relaxed) {
+            self.is_walked.store(true, Ordering::Relaxed);
+        }
     }
 
     /// The number of rows, counted from row 0, that the graph covers.
     pub fn inserted(&self) -> u32 {
         match &self.graph {
+            Kind::Extension { fresh, .. } => fresh.inserted(),
             Kind::Records(graph) => graph.inserted(),
             Kind::Hnsw(graph) => graph.inserted(),
         }
@@ -93,11 +154,11 @@ impl GrowingGraph {
         self.params
     }
 
-    /// The graph of records, or `None` for binary vectors.
+    /// The graph of records, if it stands alone and the vectors are not binary.
     pub fn records(&self) -> Option<&GrowingRecords> {
         match &self.graph {
             Kind::Records(graph) => Some(graph),
-            Kind::Hnsw(_) => None,
+            Kind::Extension { .. } | Kind::Hnsw(_) => None,
         }
     }
 
@@ -106,78 +167,10 @@ impl GrowingGraph {
         Indexed {
             deleted: u64::from(all).saturating_sub(rows),
             has_codes: false,
-            calibration: self.records().map(|_| OF_RECORDS),
+            calibration: self.params.has_records().then_some(OF_RECORDS),
             verdicts: Some(verdicts),
             ..Indexed::new(self.params, rows)
         }
-    }
-
-    /// Audits the next row to be inserted, if it is one of the sample. It is a fair query, because the
-    /// graph was not built around it.
-    ///
-    /// # Errors
-    /// If `cancel` says to stop.
-    pub fn audit_next(
-        &self,
-        view: &MemoryView,
-        scratch: &mut Scratch,
-        cancel: &Cancel,
-    ) -> Result<(), SearchError> {
-        let rows = self.inserted();
-        let step = (1 << rows.max(Auditor::ROWS_MIN).ilog2()) / AUDITED_ROWS;
-        if rows < Auditor::ROWS_MIN || !rows.is_multiple_of(step) {
-            return Ok(());
-        }
-        if rows.is_power_of_two() {
-            self.auditor.amend(|ledger| *ledger = std::mem::take(ledger).grown(2.0));
-        }
-        let ladder = Indexed::new(self.params, rows.into()).ladder(1, rows.into());
-        let setting = Setting { ladder, allowed: None, rows };
-        let query = vector(view, self.column, rows);
-        let audit = self.audit(view, query, &setting, Rivalry::NONE, scratch, cancel)?;
-        self.auditor.book_row(&Audit { is_row: true, ..audit });
-        if rows.is_multiple_of(step * PUBLISHED_TOGETHER) {
-            self.auditor.publish();
-        }
-        Ok(())
-    }
-
-    /// Searches for a query exactly, and then at each rung.
-    pub(crate) fn audit(
-        &self,
-        view: &MemoryView,
-        query: &[u8],
-        Setting { ladder, allowed, rows }: &Setting,
-        rivalry: Rivalry,
-        scratch: &mut Scratch,
-        cancel: &Cancel,
-    ) -> Result<Audit, SearchError> {
-        let allowed = allowed.as_deref();
-        // A mask does not cover the rows that have come since.
-        let visible = allowed.map_or(self.inserted(), |_| *rows).min(view.row_count);
-        let mut top = TopK::new(ladder.group.wanted());
-        for Stretch { part, first_row, rows } in view.stretches(self.column, 0..visible) {
-            // The range starts at row 0, so each stretch starts at the start of its part.
-            scan(
-                &part.some(rows),
-                query,
-                allowed,
-                first_row,
-                &mut top,
-                &mut Work::default(),
-                cancel,
-            )?;
-        }
-        let truth = top.into_sorted();
-        let find: Find<'_> = &|effort, guide, scratch| {
-            let search = Search { allowed, ..Search::new(ladder.group.wanted(), effort) };
-            Ok(self.search(Linked { view, visible }, query, &search, guide, scratch, cancel)?)
-        };
-        let visits = |work: &Work| self.records().map_or(work.distances, |_| work.expanded);
-        let reruns = reruns(ladder, &truth, find, visits, scratch)?;
-        let sorter = ladder.sorter(self.gauge.bearing(query, scratch), rivalry);
-        let spot = spot(truth.iter().map(|near| near.row));
-        Ok(Audit { sorter, is_row: false, spot, truth: keys(&truth), reruns })
     }
 
     /// Rows of the view that could be inserted but are not.
@@ -188,6 +181,7 @@ impl GrowingGraph {
     /// Bytes used by the inserted rows. The rest of the allocation was never touched.
     pub fn bytes(&self) -> usize {
         match &self.graph {
+            Kind::Extension { fresh, .. } => fresh.bytes(),
             Kind::Records(graph) => graph.bytes(),
             Kind::Hnsw(graph) => {
                 graph.bytes() / graph.capacity().max(1) as usize * graph.inserted() as usize
@@ -195,13 +189,19 @@ impl GrowingGraph {
         }
     }
 
-    /// Inserts the next row of the view; one caller at a time.
+    /// Inserts the next row of the view; one caller at a time. An extension whose base is gone takes none.
     ///
     /// # Errors
     /// [`IndexError::NoMemory`] if the system is out of memory.
     pub fn insert_next(&self, view: &MemoryView) -> Result<(), IndexError> {
         let row = |row| vector(view, self.column, row);
         match &self.graph {
+            Kind::Extension { fresh, base } => {
+                if let Some(base) = base.upgrade() {
+                    fresh.insert_next(&base.index(), row, view.live.as_deref());
+                }
+                Ok(())
+            }
             Kind::Records(graph) => graph.insert_next(row),
             Kind::Hnsw(graph) => {
                 graph.insert(row, graph.inserted());
@@ -213,7 +213,7 @@ impl GrowingGraph {
     /// Finds the nearest rows. A growing graph has no codes or lists to be guided to.
     pub(crate) fn search(
         &self,
-        Linked { view, visible }: Linked<'_>,
+        Linked { view, visible, vicinity }: Linked<'_>,
         query: &[u8],
         search: &Search<'_>,
         guide: Guide<'_>,
@@ -222,6 +222,19 @@ impl GrowingGraph {
     ) -> Result<Attempt, Stopped> {
         let row = |row| vector(view, self.column, row);
         let found = match (&self.graph, guide) {
+            (Kind::Extension { fresh, base }, _) => {
+                let Some(base) = base.upgrade() else { return Ok(Attempt::default()) };
+                let (judge, effort): (Judge<'_>, _) = match guide {
+                    Guide::Walk(judge) => (judge, search.effort),
+                    Guide::Own | Guide::Gather(_) | Guide::Codes | Guide::Lists => {
+                        (&|_| None, named_beam(search, visible, vicinity))
+                    }
+                };
+                let rows = GrowingRows { row, visible };
+                let search = Search { effort, ..*search };
+                let task = ExtensionSearch { rows, query, search, judge, vicinity };
+                return fresh.attempt(&base.index(), &task, scratch, cancel);
+            }
             (Kind::Records(graph), Guide::Walk(judge)) => {
                 return graph.attempt(
                     GrowingRows { row, visible },
@@ -243,12 +256,28 @@ impl GrowingGraph {
     fn end(&self, view: &MemoryView) -> u32 {
         let without = |placed: &&super::PlacedChunk| !placed.chunk.rows.has_vectors(self.column);
         let end = view.chunks.iter().find(without).map_or(view.row_count, |of| of.first_row);
-        let capacity = match &self.graph {
+        end.min(self.capacity())
+    }
+
+    /// Rows that it has room for.
+    pub fn capacity(&self) -> u32 {
+        match &self.graph {
+            Kind::Extension { fresh, .. } => fresh.capacity(),
             Kind::Records(graph) => graph.capacity(),
             Kind::Hnsw(graph) => graph.capacity(),
-        };
-        end.min(capacity)
+        }
     }
+}
+
+/// The beam with which an extension finds about as much as other graphs do at a named effort. Rows that
+/// pass a filter have fewer links to each other, and need a wider one.
+fn named_beam(search: &Search<'_>, visible: u32, vicinity: Option<&Vicinity>) -> usize {
+    if let Some(vicinity) = vicinity {
+        return vicinity.beam().max(search.k);
+    }
+    let rows = visible as usize;
+    let passing = search.allowed.map_or(rows, |allowed| allowed.count_below(rows));
+    search.effort.max(search.k).saturating_mul((4 * rows / passing.max(1)).isqrt()).min(rows.max(1))
 }
 
 /// Some of the rows, evenly spread over all.

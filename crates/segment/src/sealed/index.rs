@@ -10,15 +10,16 @@ use super::SegmentFile;
 use super::residence::let_go;
 use crate::attachments::Attachments;
 use crate::auditor::Auditor;
-use crate::index_copies::{HotIndex, HotMemory};
-use arc_swap::{ArcSwapOption, Guard};
+use crate::index_copies::HotMemory;
+use crate::index_forms::{IndexForms, IndexRef};
+use crate::memory::{GrowingGraph, MemoryView};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::cell::RefCell;
-use std::ops::Deref;
 use std::sync::Arc;
-use vicinal_index::{Index, OnDisk};
-use vicinal_planner::Learned;
+use std::sync::atomic::Ordering;
+use vicinal_index::{Index, IndexError, OnDisk};
+use vicinal_planner::{Learned, Ledger};
 use vicinal_types::{Clock, ColumnId, IndexParams, RecallCurve};
 
 /// An index over a vector column of a sealed segment.
@@ -26,10 +27,8 @@ use vicinal_types::{Clock, ColumnId, IndexParams, RecallCurve};
 pub struct BuiltIndex {
     /// The vector column.
     pub column: ColumnId,
-    /// The index as mapped from its file.
-    mapped: Index,
-    /// A copy in faster memory, while there is one.
-    hot: ArcSwapOption<HotIndex>,
+    /// Extensions refer to these, and do not keep them.
+    forms: Arc<IndexForms>,
     /// The recall curve that was measured when the index was built. An exact index has none.
     pub curves: Vec<RecallCurve>,
     /// How users' queries fare on that curve. Rank: a leaf.
@@ -55,8 +54,7 @@ impl BuiltIndex {
     ) -> Self {
         Self {
             column,
-            mapped: index,
-            hot: ArcSwapOption::empty(),
+            forms: Arc::new(IndexForms::new(index)),
             curves,
             learned: Mutex::new(learned),
             auditor: Auditor::default(),
@@ -85,12 +83,12 @@ impl BuiltIndex {
     /// Takes over what users' queries have taught the index of a merge's largest input. This one has
     /// so many `times` its rows, and no search may see it yet.
     pub fn inherit(&self, former: &Self, times: f32) {
-        let is_alike = match (self.mapped.params(), former.mapped.params()) {
+        let is_alike = match (self.forms.mapped.params(), former.forms.mapped.params()) {
             // The number of lists follows the rows, and so do the rungs.
             (IndexParams::Ivf(own), IndexParams::Ivf(other)) => own.codes == other.codes,
             (own, other) => own.with_seed(0) == other.with_seed(0),
         };
-        if !is_alike || self.mapped.has_handicap() != former.mapped.has_handicap() {
+        if !is_alike || self.forms.mapped.has_handicap() != former.forms.mapped.has_handicap() {
             return;
         }
         let inherited = former.auditor.ledger().grown(times);
@@ -114,12 +112,44 @@ impl BuiltIndex {
     /// The index to search: the copy if there is one, otherwise the file.
     #[inline]
     pub fn index(&self) -> IndexRef<'_> {
-        IndexRef { mapped: &self.mapped, hot: self.hot.load() }
+        self.forms.index()
+    }
+
+    /// Whether rows in memory can be linked to it, without waiting for the disk.
+    pub fn is_extensible(&self) -> bool {
+        !self.is_interim && self.forms.mapped.is_extensible() && self.part_on_disk() == 0.0
+    }
+
+    /// An empty extension for the rows of a segment in memory. It begins with what `lessons` say about
+    /// onward walks.
+    ///
+    /// # Errors
+    /// [`IndexError::NoMemory`] if the system is out of memory.
+    pub fn extension(
+        &self,
+        view: &MemoryView,
+        capacity: u32,
+        lessons: &Ledger,
+    ) -> Result<GrowingGraph, IndexError> {
+        let graph = GrowingGraph::extending(self.column, &self.forms, view, capacity)?;
+        graph.auditor.amend(|ledger| ledger.take_onward(lessons));
+        self.forms.is_extended.store(true, Ordering::Relaxed);
+        Ok(graph)
+    }
+
+    /// Whether a graph in memory extends it.
+    pub fn is_base_of(&self, graph: &GrowingGraph) -> bool {
+        graph.extends(&self.forms)
+    }
+
+    #[inline]
+    pub(crate) fn is_extended(&self) -> bool {
+        self.forms.is_extended.load(Ordering::Relaxed)
     }
 
     /// The randomly accessed bytes of the index file, and how much of them is only on disk.
     pub(crate) fn mapped(&self) -> Option<(&Bytes, &OnDisk)> {
-        self.mapped.mapped()
+        self.forms.mapped.mapped()
     }
 
     /// The share of the randomly accessed bytes that is only on disk. Zero for a copy.
@@ -129,17 +159,17 @@ impl BuiltIndex {
 
     /// Whether a copy in faster memory is searched in its place.
     pub(crate) fn is_copied(&self) -> bool {
-        self.hot.load().is_some()
+        self.forms.hot.load().is_some()
     }
 
     /// Whether it should be copied to faster memory.
     pub fn wants_copy(&self, memory: &HotMemory) -> bool {
-        !self.is_interim && self.hot.load().is_none() && memory.takes(&self.mapped)
+        !self.is_interim && self.forms.hot.load().is_none() && memory.takes(&self.forms.mapped)
     }
 
     /// Describes the copy in memory and its prefetch distance, once there is a copy.
     pub fn hot_report(&self, sealed: &SegmentFile) -> Option<String> {
-        let hot = self.hot.load();
+        let hot = self.forms.hot.load();
         let ahead = hot.as_ref()?.index().ahead(&sealed.rows.vectors(self.column)?.vectors);
         let ahead = ahead.map(|ahead| format!("; asks for {ahead} ahead"));
         Some(format!("copied to memory{}", ahead.unwrap_or_default()))
@@ -167,41 +197,27 @@ impl BuiltIndex {
     ) -> bool {
         // If there are no vectors, the column was dropped and is no longer searched.
         let Some(part) = sealed.rows.vectors(self.column) else { return false };
-        let Some(mut copy) = memory.copy(&self.mapped, 0, copied) else { return false };
+        let Some(mut copy) = memory.copy(&self.forms.mapped, 0, copied) else { return false };
         copy.measure_ahead(&part.vectors, clock);
-        self.hot.store(Some(Arc::new(copy)));
+        self.forms.hot.store(Some(Arc::new(copy)));
         true
     }
 
     /// Bytes of the copy in faster memory, if any, and of the partial indexes.
     pub fn copied_bytes(&self) -> u64 {
         let partial = self.partial.values().iter().map(|index| index.bytes()).sum::<u64>();
-        partial + self.hot.load().as_ref().map_or(0, |hot| hot.bytes())
+        partial + self.forms.hot.load().as_ref().map_or(0, |hot| hot.bytes())
     }
 
     /// Bytes of an interim index, which has no file. Zero for other indexes.
     pub fn interim_bytes(&self) -> u64 {
-        if self.is_interim { self.mapped.bytes() as u64 } else { 0 }
+        if self.is_interim { self.forms.mapped.bytes() as u64 } else { 0 }
     }
 
     /// Drops the copy in faster memory and the partial indexes. Searches that are using them finish
     /// first.
     pub fn give_back_copy(&self) {
         self.partial.clear();
-        self.hot.store(None);
-    }
-}
-
-/// An index while it is searched: the copy or, without one, the file.
-pub struct IndexRef<'a> {
-    mapped: &'a Index,
-    hot: Guard<Option<Arc<HotIndex>>>,
-}
-
-impl Deref for IndexRef<'_> {
-    type Target = Index;
-
-    fn deref(&self) -> &Index {
-        self.hot.as_ref().map_or(self.mapped, |hot| hot.index())
+        self.forms.hot.store(None);
     }
 }

@@ -8,7 +8,7 @@ use crate::scratches::Buffers;
 use crate::sealed::SealedView;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
-use vicinal_index::{Attempt, Gauge, Neighbor, Scratch, SearchError, Work};
+use vicinal_index::{Attempt, Gauge, Neighbor, Scratch, SearchError, Vicinity, Work};
 use vicinal_planner::{Climb, Climber, Grounds, Need, Recall, Rivalry, Step};
 use vicinal_types::Bitmap;
 
@@ -27,6 +27,8 @@ pub(super) struct Climbing<'a> {
     /// The rows of the index, and those that may be found.
     pub(super) rows: u32,
     pub(super) allowed: Option<&'a Arc<Bitmap>>,
+    /// Where an onward walk begins.
+    pub(super) vicinity: Option<&'a Vicinity>,
 }
 
 impl Climbing<'_> {
@@ -43,7 +45,8 @@ impl Climbing<'_> {
         self.auditor.offer(self.query, &ladder, cohort, climber.need, || {
             let setting = Setting { ladder, allowed: self.allowed.cloned(), rows: self.rows };
             let served = Served::new(climb, climber, step);
-            Asked { rivalry, served, ..Asked::new(self.query, setting, cohort) }
+            let vicinity = self.vicinity.map(|vicinity| Box::new(vicinity.kept()));
+            Asked { rivalry, served, vicinity, ..Asked::new(self.query, setting, cohort) }
         });
     }
 }
@@ -111,7 +114,8 @@ impl Question {
         let step = climber.judge(&standing_of(found, &climb.ladder));
         let Step::End(recall) = step else { return false };
         let allowed = part.passing.rows.as_ref();
-        let climbing = Climbing { query, auditor, gauge, rows: rows.vectors.len(), allowed };
+        let climbing =
+            Climbing { query, auditor, gauge, rows: rows.vectors.len(), allowed, vicinity: None };
         climbing.offer(&climb, &climber, step, Rivalry::NONE, self.cohort);
         self.shortfall.climbed(part.passing.count, recall);
         true

@@ -40,6 +40,8 @@ struct Searched<'a> {
     allowed: Option<&'a Arc<Bitmap>>,
     known: Option<&'a KnownRows>,
     passing: u64,
+    /// Whether fresh rows extend it.
+    is_extended: bool,
 }
 
 impl Question {
@@ -82,6 +84,7 @@ impl Question {
             allowed: passing.rows.as_ref(),
             known: known.as_deref(),
             passing: passing.count,
+            is_extended: built.is_extended(),
         };
         let replan = |wanted| {
             let verdicts = built.auditor.verdicts();
@@ -116,6 +119,7 @@ impl Question {
             auditor: &partial.auditor,
             allowed: mask.as_ref(),
             known: None,
+            is_extended: false,
             passing: passing.count,
         };
         let replan = |wanted| {
@@ -137,7 +141,7 @@ impl Question {
     fn ask(
         &self,
         query: &[u8],
-        &Searched { index, vectors, auditor, allowed, known, passing }: &Searched<'_>,
+        &Searched { index, vectors, auditor, allowed, known, passing, is_extended }: &Searched<'_>,
         round: Round,
         buffers: &mut Buffers,
     ) -> Result<Attempt, SearchError> {
@@ -146,6 +150,7 @@ impl Question {
             allowed_count: usize::try_from(passing).ok(),
             known,
             partial_ok: self.takes_partial,
+            keeps_vicinity: is_extended && buffers.competes,
             ..IndexSearch::new(round.wanted, round.effort)
         };
         let Some(climb) = round.climb else {
@@ -162,7 +167,7 @@ impl Question {
         let gauge = auditor.gauge(vectors);
         self.climb(
             climb,
-            &Climbing { query, auditor, gauge, rows: vectors.len(), allowed },
+            &Climbing { query, auditor, gauge, rows: vectors.len(), allowed, vicinity: None },
             find,
             buffers,
         )

@@ -1,8 +1,9 @@
 //! Searches segments in memory by their graph, and scans the rows that the graph lacks.
 
 use super::climbs::Climbing;
+use super::indexes::Round;
 use super::scans::Scan;
-use super::{Question, Target};
+use super::{Question, SegmentPlan, Target};
 
 use crate::auditor::Find;
 use crate::memory::{GrowingGraph, Linked, MemoryView, Retained};
@@ -10,9 +11,18 @@ use crate::scratches::Buffers;
 use crate::sealed::SealedView;
 use crate::view::SegmentView;
 use std::sync::Arc;
-use vicinal_index::{Attempt, Guide, Neighbor, Search as IndexSearch, SearchError, Work};
-use vicinal_planner::{EffortUnit, Unlinked};
+use vicinal_index::{Attempt, Guide, KeyRange, Neighbor, Search as IndexSearch, SearchError, Work};
+use vicinal_planner::{EffortUnit, Prediction, SearchPlan, Unlinked};
 use vicinal_types::{Bitmap, Result, Stopped};
+
+/// One query in the graph of a segment in memory.
+#[derive(Clone, Copy)]
+struct Walked<'a> {
+    query: &'a [u8],
+    graph: &'a GrowingGraph,
+    linked: Linked<'a>,
+    allowed: Option<&'a Arc<Bitmap>>,
+}
 
 impl Question {
     /// The segment's in-memory form, if it has a graph and is the form to search.
@@ -71,8 +81,10 @@ impl Question {
         let mut work = Work::default();
         let mut scanned_from = 0;
         if let Some(graph) = memory.graph(self.column) {
-            let linked = Linked { view: memory, visible: graph.inserted().min(memory.row_count) };
-            let attempt = self.search_graph(query, graph, linked, allowed, target, buffers)?;
+            let visible = graph.inserted().min(memory.row_count);
+            let linked = Linked { view: memory, visible, vicinity: None };
+            let attempt =
+                self.search_graph(Walked { query, graph, linked, allowed }, target, buffers)?;
             work += attempt.work;
             if let Some(nearest) = attempt.neighbors {
                 buffers.found.extend_from_slice(&nearest);
@@ -81,7 +93,7 @@ impl Question {
                     buffers.work += work;
                     return Err(Stopped::Deadline);
                 }
-                scanned_from = linked.visible;
+                scanned_from = visible;
             }
         }
         let &mut Buffers { ref mut scratch, ref mut top, ref mut found, competes, .. } = buffers;
@@ -109,50 +121,96 @@ impl Question {
         outcome.map(|()| work.distances)
     }
 
+    /// Whether a graph's walk can go on from that over its base. It then leaves out rows that lose against
+    /// the base's, and only the nearest `k` of all are sure to be among the others.
+    pub(super) fn may_go_onward(&self, graph: &GrowingGraph) -> bool {
+        graph.is_extension() && self.keys == KeyRange::ALL && self.passed_over.is_none()
+    }
+
     /// The nearest of the rows that a graph has, unless they are to be scanned.
     fn search_graph(
         &self,
-        query: &[u8],
-        graph: &GrowingGraph,
-        linked: Linked<'_>,
-        allowed: Option<&Arc<Bitmap>>,
+        walked: Walked<'_>,
         target: Target<'_>,
         buffers: &mut Buffers,
     ) -> Result<Attempt, Stopped> {
-        let Linked { view: memory, visible } = linked;
-        let GrowingGraph { auditor, gauge, .. } = graph;
+        let Walked { graph, linked: Linked { view: memory, .. }, .. } = walked;
         let replan = |wanted| {
             let passing = target.part.passing.count;
-            let verdicts = auditor.verdicts();
+            let verdicts = graph.auditor.verdicts();
             let indexed = graph.indexed(&verdicts, self.rows_of(memory, passing), memory.row_count);
             self.choose(&indexed, passing, wanted, self.cost)
         };
-        self.widen(EffortUnit::Candidates, target, replan, |round| {
-            let search = IndexSearch {
-                allowed: allowed.map(|rows| &**rows),
-                partial_ok: self.takes_partial,
-                ..IndexSearch::new(round.wanted, round.effort)
-            };
-            let Some(climb) = round.climb else {
-                let search = IndexSearch { competes: buffers.competes, ..search };
-                return graph.search(
-                    linked,
-                    query,
-                    &search,
-                    Guide::Own,
-                    &mut buffers.scratch,
-                    &self.cancel,
-                );
-            };
-            let find: Find<'_> = &|effort, guide, scratch| {
-                let search = IndexSearch { k: climb.ladder.group.wanted(), effort, ..search };
-                Ok(graph.search(linked, query, &search, guide, scratch, &self.cancel)?)
-            };
-            let climbing = Climbing { query, auditor, gauge, rows: visible, allowed };
-            self.climb(climb, &climbing, find, buffers).map_err(|error| match error {
-                SearchError::Stopped(stopped) => stopped,
-                SearchError::Engine(_) => unreachable!("a growing graph is our own"),
+        let alone = |target: Target<'_>, buffers: &mut Buffers| {
+            self.widen(EffortUnit::Candidates, target, replan, |round| {
+                round.climb.inspect(|_| graph.note_walk());
+                self.walk_graph(walked, round, buffers)
             })
+        };
+        let SearchPlan::Index { effort } = target.part.plan else { return alone(target, buffers) };
+        if !self.may_go_onward(graph) {
+            return alone(target, buffers);
+        }
+        let round = Round { wanted: self.k.max(target.k), effort, climb: target.part.climb };
+        let onward = self.walk_onward(walked, round, buffers)?;
+        if onward.neighbors.is_some() {
+            return Ok(onward);
+        }
+        // The plan was priced as an onward walk, and a scan may be cheaper than any other.
+        let Prediction { plan, climb, .. } = replan(round.wanted);
+        let part = SegmentPlan { plan, climb: climb.or(round.climb), ..target.part.clone() };
+        let mut attempt = alone(Target { part: &part, ..target }, buffers)?;
+        attempt.work += onward.work;
+        Ok(attempt)
+    }
+
+    /// Goes on from the walk over an extension's base. There are no rows if this query has had no such
+    /// walk, or if the ledger does not vouch for going on.
+    fn walk_onward(
+        &self,
+        walked: Walked<'_>,
+        round: Round,
+        buffers: &mut Buffers,
+    ) -> Result<Attempt, Stopped> {
+        let vicinity = buffers.competes.then(|| walked.graph.take_vicinity(&mut buffers.scratch));
+        let Some(vicinity) = vicinity.flatten() else { return Ok(Attempt::default()) };
+        let linked = Linked { vicinity: Some(&vicinity), ..walked.linked };
+        let climb = round.climb.and_then(|climb| climb.onward(vicinity.beam()));
+        let attempt = if climb.is_some() == round.climb.is_some() {
+            self.walk_graph(Walked { linked, ..walked }, Round { climb, ..round }, buffers)
+        } else {
+            Ok(Attempt::default())
+        };
+        buffers.scratch.put_vicinity(vicinity);
+        attempt
+    }
+
+    fn walk_graph(
+        &self,
+        Walked { query, graph, linked, allowed }: Walked<'_>,
+        round: Round,
+        buffers: &mut Buffers,
+    ) -> Result<Attempt, Stopped> {
+        let search = IndexSearch {
+            allowed: allowed.map(|rows| &**rows),
+            partial_ok: self.takes_partial,
+            ..IndexSearch::new(round.wanted, round.effort)
+        };
+        let Some(climb) = round.climb else {
+            let search = IndexSearch { competes: buffers.competes, ..search };
+            let scratch = &mut buffers.scratch;
+            return graph.search(linked, query, &search, Guide::Own, scratch, &self.cancel);
+        };
+        let find: Find<'_> = &|effort, guide, scratch| {
+            let search = IndexSearch { k: climb.ladder.group.wanted(), effort, ..search };
+            Ok(graph.search(linked, query, &search, guide, scratch, &self.cancel)?)
+        };
+        let GrowingGraph { auditor, gauge, .. } = graph;
+        let Linked { visible: rows, vicinity, .. } = linked;
+        let climbing = Climbing { query, auditor, gauge, rows, allowed, vicinity };
+        self.climb(climb, &climbing, find, buffers).map_err(|error| match error {
+            SearchError::Stopped(stopped) => stopped,
+            SearchError::Engine(_) => unreachable!("a growing graph is our own"),
         })
     }
 

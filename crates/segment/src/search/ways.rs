@@ -15,6 +15,9 @@ use vicinal_types::{Density, Effort, Result};
 /// A recall that any graph promises, given enough effort.
 const RECALL_EASY: f32 = 0.98;
 
+/// If fewer than one row in so many passes, the base of an extension is unlikely to be walked.
+const ONWARD_ONE_IN: u64 = 32;
+
 impl Question {
     /// The rows of a segment that may be found, and their partial index, if any.
     pub fn passing(&self, segment: &SegmentView) -> Result<Passing> {
@@ -80,7 +83,12 @@ impl Question {
             SegmentView::Sealed(sealed) => self.cost_in(sealed),
             SegmentView::Memory(_) => self.cost,
         };
-        let ways = self.ways(k, Segment { rows, passing, index, row, is_coded });
+        let mut ways = self.ways(k, Segment { rows, passing, index, row, is_coded });
+        let goes_onward = graph.is_some_and(|graph| self.may_go_onward(graph))
+            && passing.count * ONWARD_ONE_IN >= rows;
+        if let Some(index) = index.filter(|_| goes_onward) {
+            ways = ways.going_onward(k, &index, row);
+        }
         match self.memory_of(segment).zip(graph) {
             Some((memory, graph)) => {
                 let unlinked = self.unlinked(memory, graph.inserted(), passing.count);

@@ -2,6 +2,7 @@
 
 mod build;
 mod choice;
+mod extensions;
 mod growing_graphs;
 mod inheritance;
 mod interim_codes;
@@ -17,6 +18,7 @@ mod shadow;
 mod turns;
 
 pub use build::{Build, params_of};
+pub(crate) use extensions::Relinked;
 pub(crate) use inheritance::Replaced;
 pub(crate) use offers::{Readiness, Taken};
 pub(crate) use origin::Origin;

@@ -72,7 +72,7 @@ impl Learning {
                 learning.is_running.store(false, Ordering::Release);
                 outcome.unwrap_or_else(|panic| resume_unwind(panic));
             };
-            background.growers().submit(job).is_ok()
+            background.auditors().submit(job).is_ok()
         });
         if !submitted {
             self.is_running.store(false, Ordering::Release);

@@ -21,7 +21,7 @@ struct Stumbling {
 impl Clock for Stumbling {
     fn now(&self) -> Instant {
         let thread = std::thread::current();
-        let is_learning = thread.name().is_some_and(|name| name.starts_with("grow"));
+        let is_learning = thread.name().is_some_and(|name| name.starts_with("audit"));
         assert!(!(is_learning && self.is_armed.swap(false, Ordering::SeqCst)), "it stumbled");
         SystemClock.now()
     }

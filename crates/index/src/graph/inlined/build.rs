@@ -28,6 +28,7 @@ use super::probes::Probes;
 use super::records::degree;
 use super::regions::Regions;
 use super::sketch::Sketch;
+use super::walk::GraphId;
 use super::{Graph, landmarks, lists, rehearsal, repair, twins};
 use crate::graph::codes::BitCodes;
 use crate::neighbors::Ranked;
@@ -66,14 +67,18 @@ pub(super) fn build(
     };
     let steps = Steps { params, vectors, place: &place, progress, cancel };
     steps.report(5);
-    let mut links = match heritage {
-        Some(heritage) => steps.inherited(&heritage)?,
+    let mut links = match &heritage {
+        Some(heritage) => steps.inherited(heritage)?,
         None => steps.refined(steps.first_links(near)?)?,
     };
     let Places { rows, sketch, leaves } = place;
     repair::connect(&mut links, &sketch);
     drop((sketch, leaves));
-    let landmarks = landmarks::choose(&links, Body::landmarks(params.codes), params.seed);
+    let count = Body::landmarks(params.codes);
+    let landmarks = match heritage {
+        Some(heritage) => landmarks::choose_by(&links, count, params.seed, heritage.landmarks()),
+        None => landmarks::choose(&links, count, params.seed),
+    };
     let (targets, origin) = (links.targets(), Origin::new(vectors, params.seed));
     drop(links);
     let (rows, probes, regions) = (&rows[..], &probes, regions.as_ref());
@@ -87,6 +92,7 @@ pub(super) fn build(
     let (contrast, on_disk) = (Contrast::around(origin.mean.floats(), vectors), OnDisk::default());
     let rows = vectors.len();
     let graph = Graph {
+        id: GraphId::unused(),
         params,
         rows,
         body,

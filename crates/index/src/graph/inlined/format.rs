@@ -54,6 +54,7 @@ use super::records::{Layout, degree};
 use super::regions::Regions;
 use super::shared::{Shape, Shared};
 use super::stored::Own;
+use super::walk::GraphId;
 use super::{Graph, check, stored};
 use crate::duplicates::{Duplicates, read_duplicates};
 use crate::format::{Form, Read, damaged, section, words};
@@ -217,6 +218,7 @@ pub(super) fn decode(
     let (records, on_disk) = (records.bytes().clone(), OnDisk::default());
     let (contrast, lists) = (contrast(read)?, lists(read, vectors)?);
     Ok(Graph {
+        id: GraphId::unused(),
         params,
         rows,
         body,

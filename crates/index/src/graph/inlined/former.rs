@@ -6,22 +6,27 @@
 //!
 //! 1. Every vertex keeps its links. In place of a neighbour that is gone come the neighbours
 //!    of that one (as in FreshDiskANN, Singh and others, 2021). Only the nearest of these compete
-//!    with the links that stay, since choosing among many is most of the work.
+//!    with the links that stay, since choosing among many is most of the work. A vertex that has
+//!    lost few links gets none.
 //! 2. Rows of a smaller graph are searched for in the larger ones, and rows of no graph in
 //!    all; among these last ones leaves tell the nearest.
 //! 3. Links of the other direction, which a build adds everywhere, lead from the rows of
 //!    larger graphs to those of smaller ones.
+//! 4. The landmarks of compact graphs stay landmarks.
 //!
-//! So nothing is searched for twice: a merge costs walks for the rows of its smaller segments.
+//! So nothing is searched for twice: a merge costs walks for the rows of its smaller segments. Those of
+//! an extension were searched for in its base already.
 
+use super::body::Body;
 use super::candidates::{CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST};
 use super::places::{NO_PLACE, Places};
 use super::records::degree;
 use super::sketch::Sketch;
 use super::walk::{GraphScratch, Reach};
-use super::{Graph, GrowingRecords, lists, partition};
+use super::{Extension, Graph, GrowingRecords, lists, partition};
 use crate::duplicates::Duplicates;
 use crate::neighbors::Ranked;
+use crate::random::mix;
 use crate::{IndexError, Vectors, Work};
 use std::cell::RefCell;
 use vicinal_types::{Cancel, GraphParams, Stopped};
@@ -31,6 +36,10 @@ const WALKS_PER_ROW: usize = 2;
 
 /// Candidates for each link that is gone, if a vertex only mends its links.
 const SPARES_PER_LINK: usize = 2;
+
+/// A vertex mends its links only if more than one in so many of its places is free. Reverse links fill
+/// the others.
+const MENDED_ONE_IN: usize = 5;
 
 /// A graph over rows that go into a new index.
 #[derive(Clone, Copy, Debug)]
@@ -46,6 +55,7 @@ pub struct Former<'a> {
 enum Kind<'a> {
     Built(&'a Graph),
     Growing(&'a GrowingRecords),
+    Extension { fresh: &'a Extension, base: &'a Graph },
 }
 
 impl<'a> Former<'a> {
@@ -64,13 +74,23 @@ impl<'a> Former<'a> {
         Self { graph: Kind::Growing(graph), dimensions: 0, kept, first_row }
     }
 
+    pub(crate) fn extension(
+        fresh: &'a Extension,
+        base: &'a Graph,
+        kept: &'a [u32],
+        first_row: u32,
+    ) -> Self {
+        Self { graph: Kind::Extension { fresh, base }, dimensions: 0, kept, first_row }
+    }
+
     /// Whether building from these graphs is faster than building from scratch, and as good. Those
     /// with the same degree and effort must hold most rows, and only few rows may need searches in
     /// many graphs.
     pub(crate) fn pay(formers: &[Self], params: GraphParams, rows: u32) -> bool {
         let is_as_good = |former: &Self| {
-            let of = former.params();
-            degree(of) == degree(params) && of.ef_construction >= params.ef_construction
+            former.params().is_some_and(|of| {
+                degree(of) == degree(params) && of.ef_construction >= params.ef_construction
+            })
         };
         let mut known: Vec<usize> = formers.iter().map(Self::known).collect();
         known.sort_unstable_by(|a, b| b.cmp(a));
@@ -90,18 +110,38 @@ impl<'a> Former<'a> {
             && 3 * self.known() >= 2 * rows as usize
     }
 
-    fn params(&self) -> GraphParams {
+    /// Those that its links were chosen by. An extension has not chosen any.
+    fn params(&self) -> Option<GraphParams> {
         match self.graph {
-            Kind::Built(graph) => graph.params,
-            Kind::Growing(graph) => graph.params(),
+            Kind::Built(graph) => Some(graph.params),
+            Kind::Growing(graph) => Some(graph.params()),
+            Kind::Extension { .. } => None,
         }
+    }
+
+    /// The vertices at which walks over shared codes begin.
+    fn landmarks(&self) -> &'a [u32] {
+        match self.graph {
+            Kind::Built(Graph { body: Body::Shared(shared), .. }) => shared.landmarks.get(),
+            Kind::Built(_) | Kind::Growing(_) | Kind::Extension { .. } => &[],
+        }
+    }
+
+    /// This graph, if it extends the other.
+    fn extension_of(&self, other: &Former<'_>) -> Option<&'a Extension> {
+        let (Kind::Extension { fresh, .. }, Kind::Built(graph)) = (self.graph, other.graph) else {
+            return None;
+        };
+        fresh.extends(graph).then_some(fresh)
     }
 
     /// The number of new rows that this graph holds.
     fn known(&self) -> usize {
         match self.graph {
             Kind::Built(_) => self.kept.len(),
-            Kind::Growing(graph) => self.kept.partition_point(|&row| row < graph.inserted()),
+            Kind::Growing(_) | Kind::Extension { .. } => {
+                self.kept.partition_point(|&row| row < self.vertices())
+            }
         }
     }
 
@@ -115,6 +155,7 @@ impl<'a> Former<'a> {
         match self.graph {
             Kind::Built(graph) => number(graph.order.get().len()),
             Kind::Growing(graph) => graph.inserted(),
+            Kind::Extension { fresh, .. } => fresh.inserted(),
         }
     }
 
@@ -130,6 +171,7 @@ impl<'a> Former<'a> {
                 graph.duplicates.with_copies(row).find_map(new)
             }
             Kind::Growing(graph) => graph.with_copies(vertex).find_map(new),
+            Kind::Extension { fresh, .. } => fresh.with_copies(vertex).find_map(new),
         }
     }
 
@@ -140,6 +182,7 @@ impl<'a> Former<'a> {
             Kind::Growing(graph) => {
                 graph.with_record(vertex, |layout, record| layout.links(record, &mut visit));
             }
+            Kind::Extension { fresh, .. } => fresh.links(vertex, visit),
         }
     }
 
@@ -155,6 +198,10 @@ impl<'a> Former<'a> {
         match self.graph {
             Kind::Built(graph) => graph.walk(vectors, row, reach, None, scratch, work),
             Kind::Growing(graph) => graph.walk_all(row, reach, scratch, work),
+            Kind::Extension { fresh, base } => {
+                let reach = Reach { wanted: reach.effort, ..reach }.judged(&|_| None);
+                fresh.walk_alone(base, row, (fresh.inserted(), reach), scratch, work)
+            }
         }
     }
 }
@@ -230,6 +277,33 @@ impl<'a> Heritage<'a> {
         Ok((places, Self { formers: known, homes, strays }))
     }
 
+    /// A function that puts a landmark of a former graph in place of any of its rows, while some are left.
+    /// The long links of a graph lie on the ways from its own landmarks.
+    pub(super) fn landmarks(&self) -> impl FnMut(u32) -> u32 {
+        let kept = |of: &Of<'_>| {
+            let places = of.former.landmarks().iter().map(|vertex| of.place(*vertex));
+            let mut places = Vec::from_iter(places.filter(|place| *place != NO_PLACE));
+            // They are sorted by their vertices, and near vertices have near numbers.
+            places.sort_unstable_by_key(|place| mix(u64::from(*place)));
+            places
+        };
+        let mut left = Vec::from_iter(self.formers.iter().map(kept));
+        move |place| {
+            let home = self.homes.get(place as usize);
+            home.and_then(|(graph, _)| left[*graph as usize].pop()).unwrap_or(place)
+        }
+    }
+
+    /// The graph and the vertex of a home, if that graph extends another.
+    fn extension_of(
+        &self,
+        base: &Of<'_>,
+        home: Option<(u32, u32)>,
+    ) -> Option<(&'a Extension, u32)> {
+        let (graph, vertex) = home?;
+        Some((self.formers[graph as usize].former.extension_of(&base.former)?, vertex))
+    }
+
     /// Writes the sorted candidates from which the links of a place are chosen.
     pub(super) fn candidates(
         &self,
@@ -248,7 +322,8 @@ impl<'a> Heritage<'a> {
             self.strays.of(&places.sketch, place, out);
         }
         let is_mended = SCRATCH.with_borrow_mut(|(scratch, near)| {
-            let mut is_mended = home.is_some_and(|(graph, _)| graph == 0);
+            let mut is_mended = home.is_some_and(|(graph, _)| graph == 0)
+                && self.formers[0].former.params().is_some();
             near.clear();
             let larger = home.map_or(self.formers.len(), |(graph, _)| graph as usize);
             vectors.ask_disk((larger > 0).then(|| places.rows[place as usize]));
@@ -256,12 +331,23 @@ impl<'a> Heritage<'a> {
             let effort = (params.ef_construction / EXPANDED_PER_NEAREST) as usize;
             let reach = Reach::new(effort, 0, cancel);
             for of in &self.formers[..larger] {
-                of.former.walk(vectors, row, reach, scratch)?;
-                near.extend(scratch.found.iter().map(|found| of.place(found.id())));
+                match self.extension_of(of, home) {
+                    Some((fresh, vertex)) => {
+                        near.extend(fresh.near_in_base(vertex).map(|vertex| of.place(vertex)));
+                    }
+                    None => {
+                        of.former.walk(vectors, row, reach, scratch)?;
+                        near.extend(scratch.found.iter().map(|found| of.place(found.id())));
+                    }
+                }
             }
             if let Some((graph, vertex)) = home {
                 let of = &self.formers[graph as usize];
-                of.links(vertex, near);
+                if is_mended {
+                    of.mended_links(vertex, degree, near);
+                } else {
+                    of.links(vertex, near);
+                }
                 if near.len() < degree / 2 {
                     is_mended = false;
                     let passes = |vertex| of.place(vertex) != NO_PLACE;
@@ -301,6 +387,17 @@ impl Of<'_> {
         sketch.shortlist(candidates, spares);
         candidates.extend(kept);
         candidates.sort_unstable();
+    }
+
+    /// Like [`links`](Self::links), but few removed neighbours are not replaced.
+    fn mended_links(&self, vertex: u32, degree: usize, near: &mut Vec<u32>) {
+        let before = near.len();
+        self.former
+            .links(vertex, |to| near.extend(Some(self.place(to)).filter(|at| *at != NO_PLACE)));
+        if degree.saturating_sub(near.len() - before) * MENDED_ONE_IN > degree {
+            near.truncate(before);
+            self.links(vertex, near);
+        }
     }
 
     /// Adds the places that a vertex linked to. A removed neighbour is replaced by its own

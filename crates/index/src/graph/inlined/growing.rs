@@ -16,6 +16,7 @@ mod frame;
 mod insert;
 mod slots;
 
+use super::chains::Chains;
 use super::contrast::Contrast;
 use super::records::{LANES, Layout};
 use super::walk::{GraphScratch, InlinedSteps, Reach, Walk};
@@ -24,7 +25,6 @@ use crate::neighbors::Ranked;
 use crate::pools::{Memory, Pools};
 use crate::range::widen;
 use crate::rivals::Rivals;
-use crate::words::zeroed;
 use crate::{Attempt, Found, IndexError, Judge, Neighbor, Search, Vectors, Work};
 use frame::Frame;
 use insert::Inserter;
@@ -51,8 +51,7 @@ pub struct GrowingRecords {
     frame: Frame,
     /// The record of every row, then blocks of landmarks.
     slots: Slots,
-    /// For each vertex or copy, the next copy in its chain plus one.
-    copies: Box<[AtomicU32]>,
+    chains: Chains,
     /// All rows below this number are inserted.
     inserted: AtomicU32,
     /// Memory used by the rows inserted so far, in pages.
@@ -113,7 +112,7 @@ impl GrowingRecords {
             params,
             slots: Slots::new(frame.layout.bytes, places),
             frame,
-            copies: zeroed(capacity as usize),
+            chains: Chains::new(capacity),
             inserted: AtomicU32::new(0),
             bytes: AtomicU32::new(0),
             usual_contrast: AtomicU32::new(0),
@@ -128,7 +127,7 @@ impl GrowingRecords {
 
     /// Rows that it has room for.
     pub fn capacity(&self) -> u32 {
-        u32::try_from(self.copies.len()).unwrap_or(u32::MAX)
+        self.chains.capacity()
     }
 
     /// All rows below this number are inserted, and searches may see them.
@@ -350,7 +349,7 @@ impl GrowingRecords {
         }
         pools.top.reset(search.k);
         for found in found.iter() {
-            let all = std::iter::once(found.id()).chain(self.chained(found.id()));
+            let all = self.chains.with_copies(found.id());
             all.filter(|&row| task.passes(row)).for_each(|row| pools.top.push(found.key(), row));
         }
     }
@@ -381,12 +380,12 @@ impl GrowingRecords {
         vertex: u32,
         task: &GrowingSearch<'_, F>,
     ) -> bool {
-        task.passes(vertex) || self.chained(vertex).any(|copy| task.passes(copy))
+        self.chains.any(vertex, |row| task.passes(row))
     }
 
     /// A row and the copies chained to it.
     pub(super) fn with_copies(&self, row: u32) -> impl Iterator<Item = u32> {
-        std::iter::once(row).chain(self.chained(row))
+        self.chains.with_copies(row)
     }
 
     /// Calls `show` with the row's record, if the row is a vertex.
@@ -407,19 +406,6 @@ impl GrowingRecords {
     ) -> Result<(), Stopped> {
         let visible = Visible { reading: &self.slots.read(), vertices: self.inserted() };
         self.walk(visible, row, reach, None, scratch, work)
-    }
-
-    /// The copies of a vertex.
-    fn chained(&self, vertex: u32) -> impl Iterator<Item = u32> {
-        let next = |row: &u32| self.copies[*row as usize].load(Ordering::Acquire).checked_sub(1);
-        std::iter::successors(next(&vertex), next)
-    }
-
-    /// Puts a copy between a vertex and the copies that it has; one caller at a time.
-    fn chain(&self, vertex: u32, copy: u32) {
-        let next = self.copies[vertex as usize].load(Ordering::Relaxed);
-        self.copies[copy as usize].store(next, Ordering::Relaxed);
-        self.copies[vertex as usize].store(copy + 1, Ordering::Release);
     }
 }
 

@@ -109,11 +109,21 @@ impl Seeds {
 /// Chooses up to `count` vertices at random, and one of every island. The root, vertex 0, is always
 /// among them.
 pub(super) fn choose(links: &Links, count: usize, seed: u64) -> Vec<u32> {
+    choose_by(links, count, seed, |vertex| vertex)
+}
+
+/// The same, where `instead` may put another vertex in the place of each random one.
+pub(super) fn choose_by(
+    links: &Links,
+    count: usize,
+    seed: u64,
+    instead: impl FnMut(u32) -> u32,
+) -> Vec<u32> {
     let count = (links.len() / VERTICES_PER_LANDMARK).min(count - 1);
     #[expect(clippy::cast_possible_truncation, reason = "below the vertices")]
     let random = |at| (mix(mix(!seed).wrapping_add(at)) % links.len() as u64) as u32;
     let mut vertices: Vec<u32> =
-        (0..count as u64).map(random).chain((0..1).take(links.len())).collect();
+        (0..count as u64).map(random).map(instead).chain((0..1).take(links.len())).collect();
     vertices.extend(islands::without(&vertices, links));
     vertices.sort_unstable();
     vertices.dedup();

@@ -123,6 +123,22 @@ impl Pool {
         self.beam
     }
 
+    /// The beam, or the one that goes about as far as this walk's patience.
+    pub(super) fn reached_beam(&self) -> usize {
+        if self.beam > 0 { self.beam } else { (self.width - self.width / 4).max(1) }
+    }
+
+    /// The results that are kept, nearest first.
+    pub(super) fn results(&self) -> &[Ranked] {
+        &self.closed
+    }
+
+    /// Begins with the results of another walk, by their ascending keys.
+    pub(super) fn inherit(&mut self, keys: &[f32]) {
+        assert!(self.closed.is_empty(), "the walk has not begun");
+        self.closed.extend(keys.iter().take(self.width).map(|key| Ranked::new(*key, u32::MAX)));
+    }
+
     /// The nearest result.
     pub(super) fn first_of_answer(&self) -> Option<Ranked> {
         self.closed.first().copied()

@@ -75,6 +75,11 @@ impl Shape {
         Self { bits, code_bytes, record_bytes: links_bytes + second, links_bytes }
     }
 
+    /// The bytes of a second code.
+    pub(super) fn second_bytes(self) -> usize {
+        self.record_bytes - self.links_bytes
+    }
+
     /// Makes the first codes and the records. `places` has the vertex of each row. The rows are read
     /// in their order, since they may not fit into memory.
     pub(super) fn encode(

@@ -9,14 +9,19 @@
 //!    what it knows and needs a twentieth more steps, but waits for memory half as long.
 //! 2. Nothing is allocated after the first search.
 //!
-//! How a vertex is expanded depends on the codes: see `inlined` and `shared`.
+//! How a vertex is expanded depends on the codes: see `inlined`, `shared` and `extension`.
 
+mod extension;
 mod gather;
 mod inlined;
 mod shared;
+mod vicinity;
 
+pub(super) use extension::ExtensionSteps;
 pub(super) use gather::Wanted;
 pub(super) use inlined::InlinedSteps;
+pub(crate) use vicinity::GraphId;
+pub use vicinity::Vicinity;
 
 use super::code_scan::CodedScratch;
 use super::contrast::{Contrast, NEIGHBOR};
@@ -32,6 +37,7 @@ use crate::search::Judge;
 use gather::GatherScratch;
 use vicinal_distance::{Kernels, prefetch, prefetch_pages};
 use vicinal_types::{Cancel, Standing, Stopped};
+use vicinity::Vicinities;
 
 /// Records that are read from the disk together.
 const RECORDS_READ_AHEAD: usize = 8;
@@ -61,6 +67,11 @@ pub(crate) struct GraphScratch {
     pub(super) coded: CodedScratch,
     pub(super) lists: IvfScratch,
     gathering: GatherScratch,
+    /// The standard error of first codes in the last walk over shared codes.
+    pub(super) error: f32,
+    pub(crate) vicinities: Vicinities,
+    /// The vertices of a base from which its extension is entered.
+    pub(super) entries: Vec<u32>,
     /// Whether the last walk gave up before it finished.
     pub(super) has_given_up: bool,
     /// Whether the last walk ended because other segments have nearer rows.

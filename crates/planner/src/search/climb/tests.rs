@@ -199,6 +199,9 @@ fn classes_and_rungs_stay_as_they_are() {
     assert_eq!(Class::from_numbers([1, 6, 3, 3, -1, -2, 20]), classes.led);
     assert_eq!(sorter.classes(&Standing { first: 0.15, ..standing(0.67) }).alone.numbers()[3], 4);
     assert_eq!(Class::from_numbers([5, 2, 3, 0, 0, 0, 9]).unwrap().group.route, Route::Gather);
+    let sorter = ladder.onward(20, 0.95).sorter(BEARING, Rivalry { bar: 0.7, share: 0.2 });
+    let onward = sorter.classes(&standing(0.67)).alone;
+    assert_eq!(Class::from_numbers([6, 6, 3, 0, 1, 0, 8]), Some(onward));
     let routes = [Route::Walk, Route::Codes, Route::Lists, Route::Own, Route::Gather];
     assert_eq!(routes.map(|route| ladder.by(route).effort(3)), [170, 566, 15, 283, 170]);
 }
@@ -241,4 +244,40 @@ fn a_gathering_gives_way_to_a_walk_or_to_the_codes_of_few_rows() {
         next.unwrap().ladder.group.route
     };
     assert_eq!([2, 30].map(next), [Route::Walk, Route::Codes]);
+}
+
+/// An onward walk after a beam of 20, with other segments' rows up to this contrast.
+fn onward(ledger: &Ledger, asked: f32, before: f32) -> (Vec<usize>, Step) {
+    let climb = Climb { asked, ..climb(Route::Walk, 10) }.onward(20).expect("it has rungs");
+    let verdicts = Verdicts::new(ledger);
+    let sorter = climb.ladder.sorter(BEARING, Rivalry { bar: 1.0 - before, share: 0.2 });
+    let mut climber = Climber::new(climb, &verdicts, sorter);
+    let mut beams = Vec::new();
+    loop {
+        beams.push(climber.effort());
+        match climber.judge(&standing(0.67)) {
+            Step::Higher => {}
+            step @ (Step::End(_) | Step::GiveUp) => return (beams, step),
+        }
+    }
+}
+
+#[test]
+fn an_onward_walk_ends_only_with_a_bound_and_only_for_searches_like_the_audited_ones() {
+    let ladder = climb(Route::Walk, 10).onward(8).unwrap().ladder;
+    let sorter = ladder.sorter(BEARING, Rivalry { bar: 0.34, share: 0.2 });
+    let audit = Audit { sorter, is_row: false, ..audit(Route::Walk, standing(0.67), 2) };
+    let ledger = booked(Ledger::default(), 200, &audit);
+    assert_eq!(onward(&Ledger::default(), 0.95, 0.66), (vec![20], Step::GiveUp));
+    for ledger in [ledger.clone(), ledger.clone().grown(8.0)] {
+        let (beams, step) = onward(&ledger, 0.95, 0.66);
+        assert_eq!(beams, [20, 28, 40]);
+        assert!(matches!(step, Step::End(recall) if recall.at_least == 0.95), "{step:?}");
+    }
+    assert_eq!(onward(&ledger, 0.95, 0.3).1, Step::GiveUp, "a new topic");
+    assert_eq!(onward(&ledger, 0.8, 0.66).1, Step::GiveUp, "a shorter walk over the base");
+    assert!(
+        Verdicts::new(&ledger).know_onward_walks()
+            && !Verdicts::new(&rows(500)).know_onward_walks()
+    );
 }

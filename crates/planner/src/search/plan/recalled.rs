@@ -121,7 +121,7 @@ impl Wish<'_> {
                 let visits = if is_masked { visits * MASKED_FACTOR } else { visits };
                 Cost::of_visits(effort, visits, indexed, row)
             }
-            (Route::Far, _) => unreachable!("a far segment has ways of its own"),
+            (Route::Far | Route::Onward, _) => unreachable!("these are not planned here"),
             (Route::Walk | Route::Own, None) => {
                 Cost::of_index(effort, indexed, ladder.passing, row)
             }

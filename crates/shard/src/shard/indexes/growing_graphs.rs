@@ -4,10 +4,10 @@ use super::Indexes;
 use super::interim_codes::Parts;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use vicinal_index::Scratch;
-use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim};
-use vicinal_segment::{GrowingGraph, MemoryView, Pressure, SegmentView, View};
-use vicinal_types::{Result, SegmentId, limits};
+use vicinal_index::{HnswParams, Scratch};
+use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim, extends_graph};
+use vicinal_segment::{BuiltIndex, GrowingGraph, MemoryView, Pressure, SegmentView, View};
+use vicinal_types::{ColumnId, Result, SegmentId, VectorType, limits};
 
 /// Rows inserted between two checks of whether a segment still grows.
 const ROWS_PER_LOOK: u32 = 64;
@@ -33,6 +33,7 @@ impl Indexes {
         let Some(background) = self.base.background.upgrade() else {
             return false;
         };
+        self.drop_baseless();
         if background.budget().pressure() != Pressure::Calm {
             self.give_back_interims();
             return false;
@@ -48,7 +49,7 @@ impl Indexes {
         if is_burst && slow_looks >= BURST_LOOKS {
             return true;
         }
-        let lacks_graphs = |growing: &MemoryView| !self.missing_graphs(growing).is_empty();
+        let lacks_graphs = |growing: &MemoryView| !self.missing_graphs(&view, growing).is_empty();
         let is_new = slow_looks > 0 && !is_burst && wanted().any(lacks_graphs);
         let is_idle = !is_new
             && !memory().any(is_behind)
@@ -78,7 +79,7 @@ impl Indexes {
     /// Whether rows lack codes, lists or a graph, whichever replica would make them.
     pub(super) fn lacks_interims(&self, view: &View) -> bool {
         let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
-        view.growing().any(|of| self.lacks_most(of) || !self.missing_graphs(of).is_empty())
+        view.growing().any(|of| self.lacks_most(of) || !self.missing_graphs(view, of).is_empty())
             || view.segments.iter().filter_map(in_memory).any(is_behind)
             || !self.uncoded(view, Parts::Large).is_empty()
             || self.unlisted(view).is_some()
@@ -126,15 +127,21 @@ impl Indexes {
         )
     }
 
-    fn missing_graphs(&self, growing: &MemoryView) -> Vec<WantedGraph> {
+    fn missing_graphs<'a>(&self, view: &'a View, growing: &MemoryView) -> Vec<WantedGraph<'a>> {
         let settings = self.base.settings();
         let columns =
             settings.schema.vectors().filter(|(column, _)| growing.has_vectors(column.search_id()));
         let wanted = columns.filter_map(|(column, kind)| {
             let spec = settings.indexes.get(&column.search_id()).copied().unwrap_or_default();
-            let params = choose_growing(u64::from(growing.row_count), &spec)?;
-            let column = column.search_id();
-            growing.graph(column).is_none().then_some((column, kind, params))
+            let column = Some(column.search_id()).filter(|id| growing.graph(*id).is_none())?;
+            let rows = u64::from(growing.row_count);
+            match self.base_for(view, column) {
+                Some((sealed, base)) => extends_graph(rows, sealed.live_count(), &spec)
+                    .then_some(WantedGraph::Extension(base)),
+                None => {
+                    Some(WantedGraph::Alone { column, kind, params: choose_growing(rows, &spec)? })
+                }
+            }
         });
         wanted.collect()
     }
@@ -142,10 +149,18 @@ impl Indexes {
     fn begin_graphs(&self, growing: &MemoryView) -> Result<()> {
         let rows = self.base.settings().segments.max_rows + limits::WRITE_ROWS_MAX as u64;
         let capacity = u32::try_from(rows.min(GRAPH_ROWS_MAX)).unwrap_or(u32::MAX);
-        let wanted = self.missing_graphs(growing).into_iter();
-        for (column, kind, params) in wanted.filter(|_| self.makes_interims(growing.id)) {
-            let graph = GrowingGraph::new(column, params, kind, growing, capacity)?;
-            let graph = Arc::new(graph);
+        let view = self.base.view();
+        let wanted = self.missing_graphs(&view, growing).into_iter();
+        for wanted in wanted.filter(|_| self.makes_interims(growing.id)) {
+            let graph = Arc::new(match wanted {
+                WantedGraph::Extension(base) => {
+                    base.extension(growing, capacity, &base.auditor.ledger())?
+                }
+                WantedGraph::Alone { column, kind, params } => {
+                    GrowingGraph::new(column, params, kind, growing, capacity)?
+                }
+            });
+            let column = graph.column;
             let mut state = self.base.state.write();
             // If the segment was sealed meanwhile, its file gets an index instead.
             let segment = state.all_growing().find(|segment| segment.view.id == growing.id);
@@ -188,7 +203,9 @@ impl Indexes {
         let view = self.base.view();
         let now = view.segments.iter().filter_map(in_memory).find(|of| of.id == segment);
         now.is_none_or(|of| {
-            (of.is_frozen || self.is_holding()) && graph.missing(of) > of.row_count / 8
+            let is_replaced = !of.graphs.iter().any(|own| std::ptr::eq(&**own, graph));
+            is_replaced
+                || (of.is_frozen || self.is_holding()) && graph.missing(of) > of.row_count / 8
         })
     }
 }
@@ -203,7 +220,10 @@ pub(super) struct Seen {
 }
 
 /// A graph to start.
-type WantedGraph = (vicinal_types::ColumnId, vicinal_types::VectorType, vicinal_index::HnswParams);
+enum WantedGraph<'a> {
+    Extension(&'a BuiltIndex),
+    Alone { column: ColumnId, kind: VectorType, params: HnswParams },
+}
 
 fn in_memory(segment: &SegmentView) -> Option<&MemoryView> {
     match segment {

@@ -15,6 +15,9 @@ const CODED_ROWS_MIN: usize = 4_096;
 /// twice as many bytes, and misses more than codes do.
 const CODED_BYTES_MIN: usize = 256 * 1024;
 
+/// An extension that lacks no more rows has them in a tenth of a second, and codes would only delay it.
+const SOON_LINKED_ROWS: u32 = 512;
+
 /// Minimum dimensions for codes to rule out most rows.
 const CODED_DIM_MIN: usize = 64;
 
@@ -78,6 +81,7 @@ impl Indexes {
                         let part = sealed.file.rows.vectors_at_hand(column);
                         uncoded.extend(part.filter(|_| is_scanned).cloned());
                     }
+                    SegmentView::Memory(memory) if is_soon_linked(memory, column) => {}
                     SegmentView::Memory(memory) => {
                         let inserted = memory.graph(column).map_or(0, GrowingGraph::inserted);
                         let scanned = memory.stretches(column, inserted..u32::MAX);
@@ -91,6 +95,11 @@ impl Indexes {
         uncoded.retain(|part| !part.is_coded());
         uncoded
     }
+}
+
+fn is_soon_linked(memory: &MemoryView, column: ColumnId) -> bool {
+    let graph = memory.graph(column).filter(|graph| graph.is_extension());
+    graph.is_some_and(|graph| memory.row_count.saturating_sub(graph.inserted()) <= SOON_LINKED_ROWS)
 }
 
 /// Whether a segment's index of a column is approximate.

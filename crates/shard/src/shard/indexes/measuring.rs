@@ -20,7 +20,10 @@ const AUDITED_ONE_IN: usize = 4;
 const HUNDREDS_ONE_IN: usize = 8;
 
 /// Curves hold if a new measurement misses so many times as much. Its luck is about an eighth.
-const MISSED_TIMES: RangeInclusive<f32> = 0.7..=1.15;
+const SAME_TIMES: RangeInclusive<f32> = 0.7..=1.15;
+
+/// Up to so many times, the misses in the ledger are multiplied alike. That is about one rung.
+const CORRECTED_TIMES_MAX: f32 = 1.6;
 
 /// Misses that are added on both sides, so that a few neighbours decide nothing.
 const MISSED_ANYWAY: f32 = 0.02;
@@ -45,7 +48,10 @@ impl Measuring<'_> {
     pub(super) fn after(&self, origins: &[Origin<'_>]) -> Result<Measured> {
         let Self { index, vectors, pool, seed, cancel } = *self;
         let rows = vectors.len() as usize;
-        let main = origins.iter().find(|origin| 4 * origin.kept_count() >= 3 * rows);
+        // Rows that replace others do not make the index larger.
+        let is_main =
+            |origin: &&Origin<'_>| 2 * origin.kept_count() > rows && 4 * origin.rows >= 3 * rows;
+        let main = origins.iter().find(is_main);
         let former = main.and_then(|main| main.measured(index));
         let known = former
             .map(|built| Measured { curves: built.curves.clone(), ledger: built.auditor.ledger() });
@@ -55,25 +61,11 @@ impl Measuring<'_> {
             return Ok(known);
         }
         let curves = calibrate(index, vectors, pool, &CALIBRATION, seed, cancel)?;
-        if let Some(known) = known
-            && self.confirms(known.curves.first(), curves.first())?
-        {
+        if let Some(known) = known.and_then(|known| known.checked_by(&curves)) {
             return Ok(known);
         }
         let ledger = if curves.is_empty() { Ledger::default() } else { self.ledger(AUDITED_ROWS)? };
         Ok(Measured { curves, ledger })
-    }
-
-    /// Whether a known curve still holds. One sample may disagree by luck, and a second one costs
-    /// a fraction of a new ledger.
-    fn confirms(&self, known: Option<&RecallCurve>, first: Option<&RecallCurve>) -> Result<bool> {
-        let Self { index, vectors, pool, seed, cancel } = *self;
-        let Some((known, first)) = known.zip(first) else { return Ok(false) };
-        if holds(known, &[first]) {
-            return Ok(true);
-        }
-        let second = calibrate(index, vectors, pool, &CALIBRATION, !seed, cancel)?;
-        Ok(second.first().is_some_and(|second| holds(known, &[first, second])))
     }
 
     /// Audits about so many stored rows.
@@ -91,35 +83,56 @@ impl Measuring<'_> {
     }
 }
 
-/// Whether new samples agree with the known curve in the mean, over the efforts that both have.
-fn holds(known: &RecallCurve, samples: &[&RecallCurve]) -> bool {
+impl Measured {
+    /// What holds for an index with these curves, unless they differ too much from the known ones.
+    fn checked_by(self, curves: &[RecallCurve]) -> Option<Self> {
+        let times = missed_times(self.curves.first()?, curves.first()?);
+        if SAME_TIMES.contains(&times) {
+            return Some(self);
+        }
+        // A lucky sample must not lower the ledger's misses, so a better index gets a new one.
+        let is_corrected = (*SAME_TIMES.end()..=CORRECTED_TIMES_MAX).contains(&times);
+        is_corrected.then(|| Self { curves: curves.to_vec(), ledger: self.ledger.missing(times) })
+    }
+}
+
+/// How many times as much a new curve misses, over the efforts that both have.
+fn missed_times(known: &RecallCurve, new: &RecallCurve) -> f32 {
     let missed = |of: &RecallCurve, other: &RecallCurve| {
         let is_shared = |point: &&(u32, f32)| other.points.iter().any(|of| of.0 == point.0);
         of.points.iter().filter(is_shared).map(|(_, recall)| 1.0 - recall).sum::<f32>()
             + MISSED_ANYWAY
     };
-    let times = samples.iter().map(|new| missed(new, known) / missed(known, new));
-    MISSED_TIMES.contains(&(times.sum::<f32>() / samples.len() as f32))
+    missed(new, known) / missed(known, new)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use vicinal_planner::{Cell, Class, RUNGS, Tally};
+
+    fn curve(points: &[(u32, f32)]) -> RecallCurve {
+        let points = points.to_vec();
+        RecallCurve { k: 10, among: Among::All, queries: 256, live: 0, points, visits: Vec::new() }
+    }
+
+    /// The misses of a ledger that had 4, after a curve that missed 0.2 is compared with a new one.
+    fn missed_after(points: &[(u32, f32)]) -> Option<f32> {
+        let class = Class::from_numbers([0; 7]).expect("a class");
+        let rows = Tally { audits: 100.0, owed: 100.0, missed: 4.0 };
+        let cells = Box::new([Cell { rows, ..Cell::default() }; RUNGS]);
+        let ledger = Ledger { classes: [(class, cells)].into() };
+        let known = Measured { curves: vec![curve(&[(10, 0.85), (16, 0.95)])], ledger };
+        let checked = known.checked_by(&[curve(points)])?;
+        Some((checked.ledger.classes[&class][0].rows.missed * 100.0).round() / 100.0)
+    }
 
     #[test]
-    fn curves_hold_while_about_as_much_is_missed() {
-        let curve = |points: &[(u32, f32)]| {
-            let (points, visits) = (points.to_vec(), Vec::new());
-            RecallCurve { k: 10, among: Among::All, queries: 256, live: 0, points, visits }
-        };
-        let known = curve(&[(10, 0.85), (16, 0.95)]);
-        let check = |points| holds(&known, &[&curve(points)]);
-        assert!(check(&[(10, 0.84), (16, 0.94)]) && check(&[(4, 0.5), (10, 0.87), (16, 0.96)]));
-        assert!(!check(&[(10, 0.81), (16, 0.93)]), "it got worse");
-        assert!(!check(&[(10, 0.93), (16, 0.98)]), "searches would do too much");
-        let unlucky = curve(&[(10, 0.82), (16, 0.94)]);
-        let worse = curve(&[(10, 0.79), (16, 0.92)]);
-        assert!(!holds(&known, &[&unlucky]) && holds(&known, &[&unlucky, &known]));
-        assert!(!holds(&known, &[&worse, &known]), "one lucky sample does not outweigh it");
+    fn a_ledger_stays_or_is_corrected_while_about_as_much_is_missed() {
+        assert_eq!(missed_after(&[(10, 0.84), (16, 0.94)]), Some(4.0));
+        assert_eq!(missed_after(&[(4, 0.5), (10, 0.87), (16, 0.96)]), Some(4.0));
+        assert_eq!(missed_after(&[(10, 0.78), (16, 0.91)]), Some(6.0), "0.33 instead of 0.22");
+        assert_eq!(missed_after(&[(10, 0.7), (16, 0.88)]), None, "it got much worse");
+        assert_eq!(missed_after(&[(10, 0.93), (16, 0.98)]), None, "searches would do too much");
     }
 }

@@ -1,7 +1,7 @@
 //! The graphs that rows were in before they were sealed or merged. A new index starts from them.
 
 use std::borrow::Cow;
-use vicinal_index::{Former, GrowingRecords, Index};
+use vicinal_index::{Extension, Former, GrowingRecords, Index};
 use vicinal_segment::{BuiltIndex, IndexRef, SealedView};
 use vicinal_types::ColumnId;
 
@@ -14,11 +14,14 @@ pub(crate) struct Origin<'a> {
     first_row: u32,
     /// The built index, or `None` for a growing graph.
     built: Option<&'a BuiltIndex>,
+    /// The rows of its segment, deleted ones included.
+    pub(crate) rows: usize,
 }
 
 enum Graph<'a> {
     Built(IndexRef<'a>),
     Growing(&'a GrowingRecords),
+    Extension { fresh: &'a Extension, base: Index },
 }
 
 impl<'a> Origin<'a> {
@@ -30,13 +33,24 @@ impl<'a> Origin<'a> {
         kept: &'a [u32],
         first_row: u32,
     ) -> Option<Self> {
+        let rows = view.file.rows.len() as usize;
         let built = view.index(column).filter(|built| !built.is_interim);
         if let Some(index) = built.map(BuiltIndex::index) {
-            return Some(Self { graph: Graph::Built(index), kept: kept.into(), first_row, built });
+            return Some(Self {
+                graph: Graph::Built(index),
+                kept: kept.into(),
+                first_row,
+                built,
+                rows,
+            });
         }
         let retained = view.retained.as_ref()?;
-        let graph = Graph::Growing(retained.memory.graph(column)?.records()?);
-        Some(Self { graph, kept: retained.rows_of(kept).into(), first_row, built: None })
+        let growing = retained.memory.graph(column)?;
+        let graph = match growing.with_base() {
+            Some((fresh, base)) => Graph::Extension { fresh, base },
+            None => Graph::Growing(growing.records()?),
+        };
+        Some(Self { graph, kept: retained.rows_of(kept).into(), first_row, built: None, rows })
     }
 
     /// The number of its rows in the new segment.
@@ -61,6 +75,9 @@ impl<'a> Origin<'a> {
         match &self.graph {
             Graph::Built(index) => Former::of(index, &self.kept, self.first_row),
             Graph::Growing(graph) => Some(Former::growing(graph, &self.kept, self.first_row)),
+            Graph::Extension { fresh, base } => {
+                Some(fresh.former(base, &self.kept, self.first_row))
+            }
         }
     }
 }

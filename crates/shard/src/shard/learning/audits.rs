@@ -104,12 +104,20 @@ impl Learning {
             let count = index.audit(scratch, &self.base.cancel)?;
             let took = self.base.clock.now().saturating_duration_since(began);
             metrics::counter!("vicinal_recall_samples_total").increment(count.queries as u64);
+            let is_stored = match index {
+                Audited::Built(built, _) => !built.is_interim,
+                Audited::Growing(graph, _) if graph.is_extension() => {
+                    view.keep_lessons(graph);
+                    true
+                }
+                Audited::Growing(..) | Audited::Partial(_) => false,
+            };
             let mut pace = self.pace.lock();
             if need > Need::Urgent {
                 watched.get_or_insert((began, Duration::ZERO)).1 += took;
                 pace.watched = watched;
             }
-            if matches!(index, Audited::Built(built, _) if !built.is_interim) {
+            if is_stored {
                 pace.unstored += count.queries + count.rows;
             }
         }

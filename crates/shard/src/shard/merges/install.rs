@@ -8,6 +8,7 @@ use crate::shard::files::{
     Body, FarLedger, FileKind, IdRange, IndexEntry, MergeStep, MovedRun, SegmentEntry,
     TombstonesEntry,
 };
+use crate::shard::indexes::Relinked;
 use crate::shard::write::{SealedState, State};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -28,6 +29,7 @@ impl Merges {
         let added = inputs.iter().try_for_each(|input| self.write_ended(input, &mut past));
         files.extend(past.paths.iter().cloned());
         added?;
+        let relinked = self.relink(inputs, output.as_ref());
         let _sealing = self.files.lock_sealing();
         if step.is_none() {
             self.check_undecided()?;
@@ -53,7 +55,7 @@ impl Merges {
         let obsolete = self.name_merge(inputs, step, entry, &past)?;
         let far = output.as_ref().and_then(|output| output.sealed.rows.far.clone());
         let heir = output.as_ref().map(|output| output.sealed.id);
-        let replaced = self.show_merge(inputs, output);
+        let replaced = self.show_merge(inputs, output, &relinked);
         let gone = Vec::from_iter(replaced.iter().map(|of| of.view.file.id));
         self.queue.lock().priorities.note_end(&gone, heir, lag);
         if let Some((far, tiers)) = far.zip(self.base.tiers()) {
@@ -68,6 +70,13 @@ impl Merges {
         metrics::counter!("vicinal_compaction_read_bytes_total").increment(read);
         metrics::counter!("vicinal_compaction_written_bytes_total").increment(written);
         Ok(written)
+    }
+
+    /// Links the rows in memory to the output's graphs, as far as they extend those of the inputs.
+    fn relink(&self, inputs: &[Input], output: Option<&Output>) -> Relinked {
+        let replaced = Vec::from_iter(inputs.iter().filter(|of| of.is_replaced()).map(Input::id));
+        let heirs = output.iter().flat_map(|output| &output.indexes).map(|(_, heir)| &**heir);
+        self.indexes.relink(&replaced, &Vec::from_iter(heirs))
     }
 
     fn write_carried(
@@ -116,7 +125,12 @@ impl Merges {
     }
 
     /// Publishes the output to searches. Returns the replaced segments.
-    fn show_merge(&self, inputs: &[Input], output: Option<Output>) -> Vec<SealedState> {
+    fn show_merge(
+        &self,
+        inputs: &[Input],
+        output: Option<Output>,
+        relinked: &Relinked,
+    ) -> Vec<SealedState> {
         let mut state = self.base.state.write();
         let tombstones = carry(&state, inputs, output.as_ref())
             .expect("only merges take segments away, in turn");
@@ -144,6 +158,7 @@ impl Merges {
             left.insert(place, SealedState { view, tombstones, digest, moved: Vec::new() });
         }
         state.sealed = left;
+        relinked.install(&mut state);
         self.base.publish(&mut state);
         drop(state);
         self.indexes.forget_builds(|segment| replaces(inputs, segment));

@@ -221,3 +221,31 @@ fn graphs_are_of_use_where_few_rows_must_be_searched_for() {
     let flat = Known::of(formers(1), &IndexParams::Flat, 400);
     assert!(matches!(flat, Known::Nothing));
 }
+
+#[test]
+fn the_landmarks_of_a_compact_graph_outlive_its_merge() {
+    let params = GraphParams { codes: vicinal_types::GraphCodes::Compact, ..PARAMS };
+    let landmarks = |index: &Index, numbers: &[u32]| {
+        let Index::Graph(graph) = index else { panic!("a graph was asked for") };
+        let vertices = Former::of(index, &[], 0).unwrap().landmarks().iter();
+        BTreeSet::from_iter(vertices.map(|of| numbers[graph.order.get()[*of as usize] as usize]))
+    };
+    let build = |numbers: &[u32], known| {
+        let (rows, never) = (vectors(numbers, u32::MAX), Cancel::never());
+        let params = IndexParams::Graph(params);
+        Index::build_knowing(&params, (&rows, known), &pool(), &Progress::default(), &never)
+            .unwrap()
+    };
+    let all = Vec::from_iter(0..4_000);
+    let first = build(&all, Known::Nothing);
+    let kept = Vec::from_iter((0..4_000).filter(|row| row % 7 != 3));
+    let numbers = Vec::from_iter(kept.iter().copied().chain(4_000..4_600));
+    let merged = build(&numbers, Known::Formers(vec![Former::of(&first, &kept, 0).unwrap()]));
+    let (before, after) = (landmarks(&first, &all), landmarks(&merged, &numbers));
+    let staying = before.intersection(&after).count();
+    assert!(4 * staying >= 3 * before.len(), "{staying} of {}", before.len());
+    assert!(
+        after.iter().filter(|number| **number >= 4_000).count() >= 8,
+        "new rows have their share"
+    );
+}

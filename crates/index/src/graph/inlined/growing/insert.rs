@@ -101,7 +101,7 @@ impl Inserter {
         self.parents.resize(new as usize + 1, ROOT);
         self.find(graph, row(new), new);
         if let Some(vertex) = self.equal(graph, row, new) {
-            graph.chain(vertex, new);
+            graph.chains.add(vertex, new);
             return Ok(());
         }
         self.choose(graph, new);

@@ -20,7 +20,7 @@ fn reached(graph: &GrowingRecords) -> usize {
     seen.insert(0);
     let mut copies = 0;
     while let Some(vertex) = open.pop() {
-        copies += graph.chained(vertex).count();
+        copies += graph.chains.of(vertex).count();
         for block in 0..layout.degree / LANES {
             let block = layout.block(reading.record(vertex), block);
             for lane in (0..LANES).filter(|&lane| block.adds[lane] < f32::INFINITY) {

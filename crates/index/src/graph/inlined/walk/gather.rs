@@ -40,6 +40,15 @@ pub(super) struct GatherScratch {
     passing: Vec<Ranked>,
     /// The vertices whose links are read.
     near: Vec<u32>,
+    /// Those that the first walk has expanded.
+    expanded: Vec<u32>,
+}
+
+impl GatherScratch {
+    /// The vertices around the query that the last gathering has come by, whether they pass or not.
+    pub(super) fn crossed(&self) -> impl Iterator<Item = u32> {
+        self.expanded.iter().chain(&self.near).copied()
+    }
 }
 
 impl Wanted<'_> {
@@ -128,8 +137,10 @@ impl Walk<'_, Contiguous<'_>> {
     /// Lists the passing vertices that were met, and the vertices whose links are still to be read.
     /// Says whether enough pass.
     fn choose_near(&self, wanted: Wanted<'_>, scratch: &mut GraphScratch) -> bool {
-        let GraphScratch { met, estimates, visits, pool, gathering, .. } = scratch;
-        let GatherScratch { passing, near } = gathering;
+        let GraphScratch { met, estimates, visits, pool, gathering, found, .. } = scratch;
+        let GatherScratch { passing, near, expanded } = gathering;
+        expanded.clear();
+        expanded.extend(found.iter().map(|found| found.id()));
         passing.clear();
         for (ids, keys) in met.chunks(LANES).zip(estimates.chunks(LANES)) {
             passing.extend(lanes(wanted.among(ids)).map(|at| Ranked::new(keys[at], ids[at])));

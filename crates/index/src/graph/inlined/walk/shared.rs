@@ -23,7 +23,7 @@ const ASKED_EARLY: usize = 4;
 const ASKED_LATE: usize = 6;
 
 /// Vertices are gleaned up to so many standard errors of first codes beyond the answer.
-const GLEANED_ERRORS: f32 = 1.5;
+pub(super) const GLEANED_ERRORS: f32 = 1.5;
 
 /// A vertex is gleaned once the records of so many others have been asked for.
 const GLEANED_AHEAD: usize = 4;
@@ -33,6 +33,19 @@ const GLEANED_AHEAD: usize = 4;
 pub(super) struct Errors {
     squares: f32,
     count: u32,
+}
+
+impl Errors {
+    #[inline]
+    pub(super) fn add(&mut self, error: f32) {
+        self.squares += error.powi(2);
+        self.count += 1;
+    }
+
+    /// The standard error, or 0 if none was seen.
+    pub(super) fn standard(self) -> f32 {
+        (self.squares / self.count.max(1) as f32).sqrt()
+    }
 }
 
 impl Walk<'_, Contiguous<'_>> {
@@ -90,8 +103,7 @@ impl Walk<'_, Contiguous<'_>> {
                 self.ask_sifted(&scratch.met[before..]);
             }
             let (width, bound) = (scratch.pool.width(), scratch.pool.bound());
-            errors.squares += self.refine(shared, candidate, record, scratch).powi(2);
-            errors.count += 1;
+            errors.add(self.refine(shared, candidate, record, scratch));
             let from = scratch.estimates.len();
             if scratch.pool.width() > width {
                 // No step would offer the vertices beyond the former bound again.
@@ -205,7 +217,8 @@ impl Walk<'_, Contiguous<'_>> {
         errors: Errors,
         scratch: &mut GraphScratch,
     ) -> usize {
-        let margin = GLEANED_ERRORS * (errors.squares / errors.count as f32).sqrt();
+        scratch.error = errors.standard();
+        let margin = GLEANED_ERRORS * scratch.error;
         let GraphScratch { met, estimates, pool, views, visits, found, .. } = scratch;
         let Some(mut bound) = pool.answer_bound() else { return 0 };
         if shared.handicap > 0.0 {
