@@ -4,11 +4,11 @@
 # the recall against the rows of that moment. Then it restarts the server, and compares the CPU time
 # of a search before and after that.
 #
-#   benches/churn.sh DIR [--set NAME] [--rows N] [--seconds N] [--help]
+#   benches/churn.sh DIR [--set NAME] [--rows N] [--seconds N] [--qdrant] [--help]
 #
 # DIR keeps the Python packages and the sets, as for benches/serving.sh. A run takes a quarter of an
 # hour. Run nothing else meanwhile. VICINAL names the program, and OLD another one that is measured
-# after it.
+# after it. With --qdrant, Qdrant's engine gets the same changes. DIR/NAME/churn.svg shows all rates.
 set -euo pipefail
 # shellcheck source=benches/stage.sh
 source "$(dirname "${BASH_SOURCE[0]}")/stage.sh"

@@ -6,46 +6,29 @@ import http.client
 import json
 import os
 import time
-from collections import deque
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean, median
 from typing import Any
 
 import numpy as np
 import recalls
+from changes import BATCHES_PER_SECOND, JUDGED, WINDOW_SECONDS, Changes, Probe, all_keys, recall
 from files import METRICS, PLAIN, Files
 from measure import CPU, head, row, say
-from rows import Floats, Mask
+from peer import cpu_of
+from plot import plot_rates
+from rows import Floats
 from server import Report, Server
-
-WINDOW_SECONDS = 10
-BATCHES_PER_SECOND = 10
-# The queries whose recall is judged, in turn. One follows each batch.
-JUDGED = 200
-
-
-@dataclass(frozen=True)
-class Probe:
-    """An answer, and the vectors that were stored when it was given. Both number the vectors."""
-
-    query: int
-    found: list[int]
-    stored: Mask
 
 
 class Writer:
-    """Changes rows over HTTP. A vector that leaves the collection comes back when its turn comes."""
+    """Changes rows over HTTP."""
 
     def __init__(self, server: Server, vectors: Floats, options: argparse.Namespace) -> None:
-        self.address, self.vectors, self.options = server.http_address, vectors, options
+        self.address, self.changes = server.http_address, Changes(vectors, options)
         self.queries = np.load(server.files.folder / "queries.npy")[:JUDGED]
-        self.random, self.probed = np.random.default_rng(67), 0
-        self.ids, self.next_id = list(range(options.rows)), options.rows
-        self.vector_of = {id: id for id in self.ids}
-        self.stored = np.arange(len(vectors)) < options.rows
-        self.spare = deque(range(options.rows, len(vectors)))
+        self.probed = 0
 
     def call(self, verb: str, body: dict[str, Any]) -> Any:
         connection = http.client.HTTPConnection(self.address)
@@ -58,35 +41,18 @@ class Writer:
         connection.close()
         return found
 
-    def leave(self, id: int) -> None:
-        self.spare.append(self.vector_of.pop(id))
-        self.stored[self.spare[-1]] = False
-
-    def enter(self, id: int) -> dict[str, Any]:
-        self.vector_of[id] = vector = self.spare.popleft()
-        self.stored[vector] = True
-        return {"id": id, "vector": spelled(self.vectors[vector])}
-
     def change(self) -> None:
-        """Writes one batch. New rows take the places of the deleted ones in `ids`."""
-        replaced, others = (
-            count // BATCHES_PER_SECOND for count in (self.options.replaced, self.options.others)
-        )
-        places = self.random.choice(len(self.ids), replaced + others, replace=False).tolist()
-        before = [self.ids[place] for place in places]
-        for id in before:
-            self.leave(id)
-        for place in places[replaced:]:
-            self.ids[place], self.next_id = self.next_id, self.next_id + 1
-        self.call("upsert", {"rows": [self.enter(self.ids[place]) for place in places]})
-        if others:
-            self.call("delete", {"ids": before[replaced:]})
+        batch = self.changes.batch()
+        rows = [{"id": id, "vector": spelled(vector)} for id, vector in batch.written.items()]
+        self.call("upsert", {"rows": rows})
+        if batch.deleted:
+            self.call("delete", {"ids": batch.deleted})
 
     def probe(self) -> Probe:
         query, self.probed = self.probed % JUDGED, self.probed + 1
         body = {"vector": spelled(self.queries[query]), "k": PLAIN.k, "min_recall": 0.95}
-        found = [self.vector_of[int(hit["id"])] for hit in self.call("search", body)["hits"]]
-        return Probe(query, found, self.stored.copy())
+        hits = self.call("search", body)["hits"]
+        return self.changes.probe(query, [int(hit["id"]) for hit in hits])
 
     def window(self, changes: bool) -> tuple[list[Probe], float]:
         """Returns the probes of some seconds, and the part of the batches that was written in time."""
@@ -104,15 +70,13 @@ def spelled(vector: Floats) -> str:
     return base64.b64encode(vector.astype("<f4").tobytes()).decode()
 
 
-def recall(probes: list[Probe], keys: Floats) -> Report:
-    """`keys` has a row for each query. Ties cost nothing."""
-
-    def of(probe: Probe) -> float:
-        own = keys[probe.query]
-        last = np.partition(own[probe.stored], PLAIN.k - 1)[PLAIN.k - 1]
-        return float((own[probe.found] <= last + 1e-6 * abs(last)).sum() / PLAIN.k)
-
-    return recalls.summed(map(of, probes))
+def answering_seconds(thread: Path) -> float:
+    try:
+        answers = (thread / "comm").read_text().startswith(("serve", "search"))
+        return int((thread / "schedstat").read_text().split()[0]) / 1e9 if answers else 0
+    except (FileNotFoundError, ProcessLookupError):
+        # The threads of a merge end with it.
+        return 0
 
 
 class Run:
@@ -120,9 +84,7 @@ class Run:
 
     def __init__(self, server: Server, vectors: Floats, options: argparse.Namespace) -> None:
         self.server, self.options, self.writer = server, options, Writer(server, vectors, options)
-        lengths, products = np.einsum("ij,ij->i", vectors, vectors), self.writer.queries @ vectors.T
-        is_l2 = server.files.metric == "l2"
-        self.keys = lengths - 2 * products if is_l2 else -products / np.sqrt(lengths)
+        self.keys = all_keys(self.writer.queries, vectors, server.files.metric)
 
     def search(self, seconds: float, use: str = "queries") -> Report:
         return self.server.whole(
@@ -137,12 +99,19 @@ class Run:
         more = recall(probes, self.keys) | {"written": written if changes else 0}
         return searching.result() | more | {"segments": [it["rows"] for it in segments]}
 
+    def upkeep_seconds(self) -> float:
+        """The server's CPU time outside the threads that answer requests, which never end."""
+        process = self.server.process.pid
+        threads = Path(f"/proc/{process}/task").iterdir()
+        return cpu_of(process) - sum(map(answering_seconds, threads))
+
     def restart(self, before: float) -> None:
         self.server.restart()
         after = self.window(changes=False)[CPU]
         print(f"\nAfter a restart: {after:,.0f} CPU µs, {after / before:.2f} of those before it.")
 
-    def measure(self) -> None:
+    def measure(self) -> list[float]:
+        """Returns the searches a second at rest, and then in each window of changes."""
         self.search(self.options.warm, "warm")
         rest = [self.window(changes=False) for _ in range(3)]
         rate = median(report["qps"] for report in rest)
@@ -166,14 +135,21 @@ class Run:
         for report in rest:
             show("at rest", report)
         ends = range(WINDOW_SECONDS, self.options.seconds + 1, WINDOW_SECONDS)
+        before = self.upkeep_seconds()
         busy = [show(end, self.window(changes=True)) for end in ends]
+        written = sum(report["written"] for report in busy) * WINDOW_SECONDS
+        changed = written * (self.options.replaced + self.options.others)
+        upkeep = (self.upkeep_seconds() - before) * 1e6 / changed
         shares = [report["qps"] / rate for report in busy]
         found = mean(report["recall"] for report in busy)
         for _ in range(2):
             show("afterwards", self.window(changes=False))
         print(
-            f"\nOf the rate at rest: worst {min(shares):.2f}, median {median(shares):.2f}. Recall {found:.3f}."
+            f"\nOf the rate at rest: worst {min(shares):.2f}, median {median(shares):.2f},",
+            f"mean {mean(shares):.2f}. Recall {found:.3f}.",
+            f"Upkeep: {upkeep:,.0f} CPU µs a written row.",
         )
+        return [rate, *(report["qps"] for report in busy)]
 
 
 def main() -> None:
@@ -188,6 +164,7 @@ def main() -> None:
     )
     parser.add_argument("--seconds", type=int, default=600, help="of changes")
     parser.add_argument("--warm", type=float, default=60, help="seconds of other queries first")
+    parser.add_argument("--qdrant", action="store_true", help="also measure Qdrant's engine")
     options = parser.parse_args()
     files = Files(options.folder.resolve() / options.set)
     say(f"making the files of {options.set}")
@@ -196,16 +173,23 @@ def main() -> None:
     if options.rows > len(vectors) - options.replaced:
         raise SystemExit(f"{options.set} has {len(vectors):,} rows, and some must be spare")
     np.save(files.folder / "churn.npy", vectors[: options.rows])
-    for program in [options.program, *filter(None, [os.environ.get("OLD")])]:
+    programs = [options.program, *filter(None, [os.environ.get("OLD")])]
+    rates = dict[str, list[float]]()
+    for name, program in zip(["Vicinal", "the baseline"], programs, strict=False):
         server = Server(program, options.program, files, "churn")
         try:
             say(f"loading {options.rows:,} rows into {program}")
             server.load(
                 ["import", "-c", "rows", "--metric", files.metric, files.folder / "churn.npy"]
             )
-            Run(server, vectors, options).measure()
+            rates[name] = Run(server, vectors, options).measure()
         finally:
             server.close()
+    if options.qdrant:
+        import churn_peer
+
+        rates["Qdrant's engine, indexing for free"] = churn_peer.measure(files, vectors, options)
+    plot_rates(rates, WINDOW_SECONDS, files.folder / "churn.svg")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Draws the CPU time of a search in each system."""
+"""Draws the CPU time of a search in each system, and its searches a second over time."""
 
 from pathlib import Path
 
@@ -26,4 +26,22 @@ def plot(found: dict[str, dict[str, tuple[float, float]]], name: str, path: Path
     axes.grid(color="#e3e3e3")
     axes.spines[["top", "right"]].set_visible(False)
     figure.legend(loc="outside upper center", ncols=len(found), frameon=False)
+    figure.savefig(path, metadata={"Date": None, "Creator": None})
+
+
+def plot_rates(rates: dict[str, list[float]], seconds: int, path: Path) -> None:
+    """Each system has its rate at rest, and then one for so many seconds of changes."""
+    plt.rcParams |= {"svg.fonttype": "none", "svg.hashsalt": "vicinal", "font.size": 10}
+    figure, axes = plt.subplots(figsize=(8, 3.4), layout="constrained")
+    for (system, of), colour in zip(rates.items(), COLOURS, strict=False):
+        edges = range(-seconds, len(of) * seconds, seconds)
+        axes.stairs(of, edges, baseline=None, color=colour, linewidth=2, label=system)
+    axes.axvline(0, color="#888888", linestyle=":")
+    axes.set_ylim(bottom=0)
+    axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _: f"{value:,.0f}"))
+    axes.set_xlabel("seconds since the rows began to change")
+    axes.set_ylabel("searches a second")
+    axes.grid(color="#e3e3e3")
+    axes.spines[["top", "right"]].set_visible(False)
+    figure.legend(loc="outside upper center", ncols=len(rates), frameon=False)
     figure.savefig(path, metadata={"Date": None, "Creator": None})

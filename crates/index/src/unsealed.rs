@@ -4,7 +4,7 @@ use crate::{
     Attempt, Extension, ExtensionSearch, FlatCoded, Former, Found, Graph, GrowingHnsw,
     GrowingRecords, GrowingRows, Index, IndexError, Judge, Scratch, Search, Vectors, Work,
 };
-use vicinal_types::{Bitmap, Cancel, Stopped, VectorType};
+use vicinal_types::{Bitmap, Cancel, Stopped};
 
 impl Index {
     /// Whether it can be the base of an [`Extension`]: a compact graph without a handicap.
@@ -20,15 +20,15 @@ impl Index {
 
 /// All calls get the index that it was made with, or a copy of that.
 impl Extension {
-    /// An empty extension with room for `capacity` rows of the base's type.
+    /// An empty extension with room for `capacity` rows of the base's type. `sample` holds some of the first.
     ///
     /// # Errors
     /// [`IndexError::NoMemory`] if the system is out of memory.
     ///
     /// # Panics
     /// If the base is not [extensible](Index::is_extensible).
-    pub fn new(base: &Index, kind: VectorType, capacity: u32) -> Result<Self, IndexError> {
-        Self::of(base.as_base(), kind, capacity)
+    pub fn new(base: &Index, sample: &Vectors, capacity: u32) -> Result<Self, IndexError> {
+        Self::of(base.as_base(), sample, capacity)
     }
 
     /// Inserts the next row. `row` gives the stored bytes of every row up to it, and `live` has those that

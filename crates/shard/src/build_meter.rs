@@ -27,7 +27,7 @@ pub(crate) struct BuildMeter {
 /// Counts the CPU time of a pool and of the calling thread until it is dropped.
 pub(crate) struct Metering<'a> {
     meter: Arc<BuildMeter>,
-    pool: &'a rayon::ThreadPool,
+    pool: Option<&'a rayon::ThreadPool>,
 }
 
 impl BuildMeter {
@@ -38,6 +38,14 @@ impl BuildMeter {
 
     /// Begins to count. A simulation counts nothing, because its runs must be equal.
     pub(crate) fn begin<'a>(self: &Arc<Self>, pool: &'a rayon::ThreadPool) -> Option<Metering<'a>> {
+        self.begin_with(Some(pool))
+    }
+
+    /// The same for the calling thread, and for a pool only if the job uses one. Counting wakes its threads.
+    pub(crate) fn begin_with<'a>(
+        self: &Arc<Self>,
+        pool: Option<&'a rayon::ThreadPool>,
+    ) -> Option<Metering<'a>> {
         if self.threads == Threads::ByHand {
             return None;
         }
@@ -46,7 +54,7 @@ impl BuildMeter {
             COUNTING.set((builds + 1, if builds == 0 { thread_micros() } else { counted }));
         };
         begin();
-        pool.spawn_broadcast(move |_| begin());
+        pool.inspect(|pool| pool.spawn_broadcast(move |_| begin()));
         Some(Metering { meter: Arc::clone(self), pool })
     }
 
@@ -79,7 +87,7 @@ impl Drop for Metering<'_> {
     fn drop(&mut self) {
         self.meter.end();
         let meter = Arc::clone(&self.meter);
-        self.pool.spawn_broadcast(move |_| meter.end());
+        self.pool.inspect(|pool| pool.spawn_broadcast(move |_| meter.end()));
     }
 }
 

@@ -340,8 +340,8 @@ impl Graph {
     ) -> Result<Attempt, Stopped> {
         let work = &mut Work::default();
         let passing = search.passing(self.rows);
-        let (allowed, known) = (search.allowed, search.known);
-        let vertices = Passing { graph: self, allowed, known, count: passing };
+        let allowed = search.allowed;
+        let vertices = Passing { graph: self, allowed, known: search.known, count: passing };
         let passes = |vertex| vertices.has(vertex);
         let passes = allowed.is_some().then_some(&passes as &dyn Fn(u32) -> bool);
         let sift: Sift<'_> = &|block, lanes| vertices.sift(block, lanes);
@@ -354,13 +354,11 @@ impl Graph {
             expanded_max,
             ..Reach::new(search.effort, search.k, cancel)
         };
+        let share = passing as f32 / self.rows as f32;
         let reach = match guide {
             Guide::Own => reach.among(passing, self.rows as usize),
             Guide::Walk(judge) => reach.judged(judge),
-            Guide::Gather(judge) => {
-                let share = passing as f32 / self.rows as f32;
-                reach.judged(judge).gathering(Wanted { sift, share })
-            }
+            Guide::Gather(judge) => reach.judged(judge).gathering(Wanted { sift, share }),
             Guide::Codes | Guide::Lists => unreachable!("these are no walks"),
         };
         // Under a handicap, a walk crosses many far vertices before it finds near ones. Rivals would
@@ -377,19 +375,18 @@ impl Graph {
             return Ok(Attempt { neighbors: None, work: *work });
         }
         // Rows that other segments have beaten are left on the disk.
-        let spares = (search.competes || reach.judge.is_some())
-            && search.k < passing
-            && vectors.on_disk().is_any();
+        let has_rivals = search.competes || reach.judge.is_some();
+        let spares = has_rivals && search.k < passing && vectors.on_disk().is_any();
         let elsewhere = if spares { rivals.answer() } else { &[] };
         let neighbors = self.nearest(vectors, (query, elsewhere), search, scratch, pools, work);
-        if neighbors.len() == search.k || scratch.is_beaten || work.is_cut {
-            if search.keeps_vicinity && self.is_extensible() {
-                scratch.keep_vicinity(self.id, reach.gathered.is_some());
-            }
-            return Ok(Attempt { neighbors: Some(neighbors), work: *work });
+        if neighbors.len() != search.k && !scratch.is_beaten && !work.is_cut {
+            pools.put_results(neighbors);
+            return Ok(Attempt { neighbors: None, work: *work });
         }
-        pools.put_results(neighbors);
-        Ok(Attempt { neighbors: None, work: *work })
+        if search.keeps_vicinity && self.is_extensible() {
+            scratch.keep_vicinity(self.id, reach.gathered.is_some());
+        }
+        Ok(Attempt { neighbors: Some(neighbors), work: *work })
     }
 
     /// The vertices of ascending rows that have one.

@@ -80,7 +80,7 @@ fn at_rest(index: &Index, rows: &Vectors, queries: &Vectors, beam: usize) -> Out
 
 impl Pair {
     fn new(base: Index, rows: Vectors, fresh: Vectors) -> Self {
-        let extension = Extension::new(&base, rows.vector_type(), fresh.len()).expect("memory");
+        let extension = Extension::new(&base, &fresh.some(0..500), fresh.len()).expect("memory");
         for _ in 0..fresh.len() {
             extension.insert_next(&base, |row| fresh.row(row), None);
         }
@@ -215,7 +215,7 @@ fn without_a_vicinity_it_finds_its_own_nearest_in_every_metric() {
 fn a_row_that_is_written_again_and_again_is_found_and_hides_no_other() {
     // Every other row has the vector of the first, and replaces the one before.
     let fresh = gathered(&ALL, (0..FRESH).map(|row| ROWS + row % 2 * row));
-    let extension = Extension::new(&BASE, fresh.vector_type(), FRESH).unwrap();
+    let extension = Extension::new(&BASE, &fresh, FRESH).unwrap();
     let mut live = Bitmap::full(FRESH as usize);
     for row in 0..FRESH {
         if row % 2 == 0 && row > 0 {
@@ -244,7 +244,7 @@ fn equal_rows_are_all_found_and_each_once() {
 #[test]
 fn searches_beside_inserts_see_only_their_rows() {
     let fresh = ALL.some(ROWS..ROWS + FRESH);
-    let extension = Extension::new(&BASE, fresh.vector_type(), FRESH).unwrap();
+    let extension = Extension::new(&BASE, &fresh, FRESH).unwrap();
     let row = |row| fresh.row(row);
     extension.insert_next(&BASE, row, None);
     std::thread::scope(|scope| {

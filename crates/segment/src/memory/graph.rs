@@ -95,10 +95,10 @@ impl GrowingGraph {
         capacity: u32,
     ) -> Result<Self, IndexError> {
         let first = view.stretches(column, 0..view.row_count).next().expect("there are rows");
-        let kind = first.part.vectors.vector_type();
-        let fresh = Box::new(Extension::new(&base.mapped, kind, capacity)?);
+        let sample = sample(view, column, first.part.vectors.vector_type())?;
+        let fresh = Box::new(Extension::new(&base.mapped, &sample, capacity)?);
         let graph = Kind::Extension { fresh, base: Arc::downgrade(base) };
-        Ok(Self::of(column, base.mapped.params(), graph, &sample(view, column, kind)?))
+        Ok(Self::of(column, base.mapped.params(), graph, &sample))
     }
 
     fn of(column: ColumnId, params: IndexParams, graph: Kind, sample: &Vectors) -> Self {

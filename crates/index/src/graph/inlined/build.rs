@@ -74,11 +74,7 @@ pub(super) fn build(
     let Places { rows, sketch, leaves } = place;
     repair::connect(&mut links, &sketch);
     drop((sketch, leaves));
-    let count = Body::landmarks(params.codes);
-    let landmarks = match heritage {
-        Some(heritage) => landmarks::choose_by(&links, count, params.seed, heritage.landmarks()),
-        None => landmarks::choose(&links, count, params.seed),
-    };
+    let landmarks = landmarks_of(&links, params, heritage);
     let (targets, origin) = (links.targets(), Origin::new(vectors, params.seed));
     drop(links);
     let (rows, probes, regions) = (&rows[..], &probes, regions.as_ref());
@@ -106,6 +102,14 @@ pub(super) fn build(
         lists: None,
     };
     rehearsed(graph, vectors, Allows { contrast: far.is_none(), lists: may_list }, cancel)
+}
+
+fn landmarks_of(links: &Links, params: GraphParams, heritage: Option<Heritage<'_>>) -> Vec<u32> {
+    let count = Body::landmarks(params.codes);
+    match heritage {
+        Some(heritage) => landmarks::choose_by(links, count, params.seed, heritage.landmarks()),
+        None => landmarks::choose(links, count, params.seed),
+    }
 }
 
 /// What a graph may get from searches for its own rows.

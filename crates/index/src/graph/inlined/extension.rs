@@ -22,8 +22,9 @@ use super::body::Body;
 use super::chains::Chains;
 use super::growing::GrowingRows;
 use super::packed::Views;
+use super::probes::Probes;
 use super::records::{LANES, degree};
-use super::shared::{Shape, Shared};
+use super::shared::{Shape, Shared, first_bits};
 use super::walk::{Contiguous, ExtensionSteps, GraphId, GraphScratch, Reach, Vicinity, Walk};
 use crate::pools::Memory;
 use crate::words::zeroed;
@@ -35,7 +36,7 @@ use lists::Lists;
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use vicinal_distance::{kernels, prefetch_far};
-use vicinal_types::{Cancel, Stopped, VectorType};
+use vicinal_types::{Cancel, Stopped};
 
 /// Every walk also enters at about so many evenly spread vertices. They lead into a topic that the base lacks.
 const LANDMARKS: u32 = 16;
@@ -52,6 +53,9 @@ pub struct Extension {
     /// None of the rows, but their type.
     no_rows: Vectors,
     shape: Shape,
+    /// Whether its first codes have more bits than the base's. Those would blur rows that lie close
+    /// together and far from the base's centres.
+    has_finer_codes: bool,
     codes: Codes,
     lists: Lists,
     chains: Chains,
@@ -107,15 +111,21 @@ impl Graph {
 }
 
 impl Extension {
-    pub(crate) fn of(base: &Graph, kind: VectorType, capacity: u32) -> Result<Self, IndexError> {
-        let shape = base.extensible().expect("the base is extensible").shape;
+    pub(crate) fn of(base: &Graph, sample: &Vectors, capacity: u32) -> Result<Self, IndexError> {
+        let Shared { shape, packer, .. } = base.extensible().expect("the base is extensible");
+        let probes = Probes::new(sample, &Cancel::never())?;
+        let needed = first_bits(sample, &probes, (packer, &base.origin));
+        let has_finer_codes = needed as u8 > shape.bits[0] as u8;
+        let finer = || Shape::new(packer.dim(), degree(base.params), needed);
+        let shape = if has_finer_codes { finer() } else { *shape };
         let base_vertices = u32::try_from(base.order.get().len()).expect("vertices fit 32 bits");
         let near_count = (insert::effort(base) * 3 / 2).clamp(LANES, 4 * degree(base.params));
         Ok(Self {
             base: base.id,
             base_vertices,
-            no_rows: Vectors::new(kind, Bytes::new())?,
+            no_rows: Vectors::new(sample.vector_type(), Bytes::new())?,
             shape,
+            has_finer_codes,
             codes: Codes::new(shape.code_bytes + shape.second_bytes(), capacity)?,
             lists: Lists::new(base_vertices, capacity, insert::LISTED_BY),
             chains: Chains::new(capacity),
@@ -173,9 +183,9 @@ impl Extension {
             Some(vicinity) => {
                 let Vicinity { entries, keys, views, error, .. } = vicinity;
                 assert_eq!(vicinity.graph, self.base, "the vicinity is one in the base");
-                let (error, visible, is_met) = (*error, *visible, &has_passing);
+                let (error, visible, is_met) = (self.own_error(*error), *visible, &has_passing);
                 let entrance = Entrance { entries, keys, views, error, visible, is_met };
-                if vicinity.is_prepared {
+                if vicinity.is_prepared && !self.has_finer_codes {
                     self.walk(entrance, reach, scratch, &mut work)
                 } else {
                     let views = &self.prepared(base, query, scratch);
@@ -185,7 +195,7 @@ impl Extension {
             None => {
                 let passes = search.allowed.map(|_| &has_passing as &dyn Fn(u32) -> bool);
                 let reach = Reach { passes, ..reach };
-                self.walk_alone(base, query, (*visible, reach), scratch, &mut work)
+                self.walk_alone(base, query, *visible, reach, scratch, &mut work)
             }
         };
         search.cut(ended, &mut work)?;
@@ -201,6 +211,11 @@ impl Extension {
         Ok(Attempt { neighbors: is_whole.then(|| pools.take_top()), work })
     }
 
+    /// What the error of the base's first codes says about its own.
+    fn own_error(&self, in_base: f32) -> f32 {
+        if self.has_finer_codes { 0.0 } else { in_base }
+    }
+
     fn prepared(&self, base: &Graph, query: &[u8], scratch: &mut GraphScratch) -> Views {
         let mut views = Views::default();
         scratch.query.rotate(self.no_rows.vector_type(), query, &base.origin);
@@ -213,7 +228,8 @@ impl Extension {
         &self,
         base: &Graph,
         query: &[u8],
-        (visible, reach): (u32, Reach<'_>),
+        visible: u32,
+        reach: Reach<'_>,
         scratch: &mut GraphScratch,
         work: &mut Work,
     ) -> Result<(), Stopped> {
@@ -222,22 +238,27 @@ impl Extension {
         let ended = base.walk(&self.no_rows, query, entering, None, scratch, work);
         // They are not vertices of the extension.
         ended.inspect_err(|_| scratch.found.clear())?;
-        self.walk_on((visible, &|_| true), reach, scratch, work)
+        self.walk_on(base, visible, &|_| true, reach, scratch, work)
     }
 
     /// Goes on from all vertices that the last walk over the base has expanded.
     fn walk_on(
         &self,
-        (visible, is_met): (u32, &dyn Fn(u32) -> bool),
+        base: &Graph,
+        visible: u32,
+        is_met: &dyn Fn(u32) -> bool,
         reach: Reach<'_>,
         scratch: &mut GraphScratch,
         work: &mut Work,
     ) -> Result<(), Stopped> {
-        let views = std::mem::take(&mut scratch.views);
+        let mut views = std::mem::take(&mut scratch.views);
+        if self.has_finer_codes {
+            self.shared(base).packer.prepare(&scratch.query, self.shape.bits, &mut views);
+        }
         let mut entries = std::mem::take(&mut scratch.entries);
         entries.clear();
         entries.extend(scratch.found.iter().map(|found| found.id()));
-        let error = scratch.error;
+        let error = self.own_error(scratch.error);
         let entrance =
             Entrance { entries: &entries, keys: &[], views: &views, error, visible, is_met };
         let ended = self.walk(entrance, reach, scratch, work);

@@ -208,10 +208,8 @@ pub(super) fn decode(
             return Err(damaged(section::HNSW_DUPLICATES, "a copy has copies".into()));
         }
         let shape = Shape::new(rotated_dim(kind), degree(params), first_bits(element)?);
-        (
-            shared(read, (kind, &origin), shape, vertices)?,
-            ScanCodes::shared(order.get(), &duplicates, rows),
-        )
+        let body = shared(read, (kind, &origin), shape, vertices)?;
+        (body, ScanCodes::shared(order.get(), &duplicates, rows))
     };
     let records =
         words(section::GRAPH_RECORDS, read, Some(body.record_bytes() / 4 * vertices as usize))?;

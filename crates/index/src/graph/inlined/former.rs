@@ -6,8 +6,8 @@
 //!
 //! 1. Every vertex keeps its links. In place of a neighbour that is gone come the neighbours
 //!    of that one (as in FreshDiskANN, Singh and others, 2021). Only the nearest of these compete
-//!    with the links that stay, since choosing among many is most of the work. A vertex that has
-//!    lost few links gets none.
+//!    with the links that stay, since choosing among many is most of the work. In a compact graph, a
+//!    vertex that has lost few links gets none.
 //! 2. Rows of a smaller graph are searched for in the larger ones, and rows of no graph in
 //!    all; among these last ones leaves tell the nearest.
 //! 3. Links of the other direction, which a build adds everywhere, lead from the rows of
@@ -37,8 +37,8 @@ const WALKS_PER_ROW: usize = 2;
 /// Candidates for each link that is gone, if a vertex only mends its links.
 const SPARES_PER_LINK: usize = 2;
 
-/// A vertex mends its links only if more than one in so many of its places is free. Reverse links fill
-/// the others.
+/// A vertex of a compact graph mends its links only if more than one in so many of its places is free.
+/// Reverse links fill the others.
 const MENDED_ONE_IN: usize = 5;
 
 /// A graph over rows that go into a new index.
@@ -200,7 +200,7 @@ impl<'a> Former<'a> {
             Kind::Growing(graph) => graph.walk_all(row, reach, scratch, work),
             Kind::Extension { fresh, base } => {
                 let reach = Reach { wanted: reach.effort, ..reach }.judged(&|_| None);
-                fresh.walk_alone(base, row, (fresh.inserted(), reach), scratch, work)
+                fresh.walk_alone(base, row, fresh.inserted(), reach, scratch, work)
             }
         }
     }
@@ -332,28 +332,21 @@ impl<'a> Heritage<'a> {
             let reach = Reach::new(effort, 0, cancel);
             for of in &self.formers[..larger] {
                 match self.extension_of(of, home) {
-                    Some((fresh, vertex)) => {
-                        near.extend(fresh.near_in_base(vertex).map(|vertex| of.place(vertex)));
-                    }
-                    None => {
-                        of.former.walk(vectors, row, reach, scratch)?;
-                        near.extend(scratch.found.iter().map(|found| of.place(found.id())));
-                    }
+                    Some((fresh, vertex)) => of.add_places(fresh.near_in_base(vertex), near),
+                    None => of.add_found(vectors, row, reach, scratch, near)?,
                 }
             }
             if let Some((graph, vertex)) = home {
                 let of = &self.formers[graph as usize];
-                if is_mended {
-                    of.mended_links(vertex, degree, near);
-                } else {
+                let is_sparing = is_mended && !params.codes.are_inlined();
+                if !(is_sparing && of.add_links_if_most_stay(vertex, degree, near)) {
                     of.links(vertex, near);
                 }
                 if near.len() < degree / 2 {
                     is_mended = false;
                     let passes = |vertex| of.place(vertex) != NO_PLACE;
                     let reach = Reach { passes: Some(&passes), ..reach };
-                    of.former.walk(vectors, row, reach, scratch)?;
-                    near.extend(scratch.found.iter().map(|found| of.place(found.id())));
+                    of.add_found(vectors, row, reach, scratch, near)?;
                 }
             }
             near.sort_unstable();
@@ -389,15 +382,34 @@ impl Of<'_> {
         candidates.sort_unstable();
     }
 
-    /// Like [`links`](Self::links), but few removed neighbours are not replaced.
-    fn mended_links(&self, vertex: u32, degree: usize, near: &mut Vec<u32>) {
+    fn add_places(&self, vertices: impl Iterator<Item = u32>, near: &mut Vec<u32>) {
+        near.extend(vertices.map(|vertex| self.place(vertex)));
+    }
+
+    /// Adds the places that a walk finds near a row.
+    fn add_found(
+        &self,
+        vectors: &Vectors,
+        row: &[u8],
+        reach: Reach<'_>,
+        scratch: &mut GraphScratch,
+        near: &mut Vec<u32>,
+    ) -> Result<(), Stopped> {
+        self.former.walk(vectors, row, reach, scratch)?;
+        self.add_places(scratch.found.iter().map(|found| found.id()), near);
+        Ok(())
+    }
+
+    /// Adds the places that a vertex linked to, if so few are gone that it needs no others.
+    fn add_links_if_most_stay(&self, vertex: u32, degree: usize, near: &mut Vec<u32>) -> bool {
         let before = near.len();
         self.former
             .links(vertex, |to| near.extend(Some(self.place(to)).filter(|at| *at != NO_PLACE)));
-        if degree.saturating_sub(near.len() - before) * MENDED_ONE_IN > degree {
+        let do_most_stay = degree.saturating_sub(near.len() - before) * MENDED_ONE_IN <= degree;
+        if !do_most_stay {
             near.truncate(before);
-            self.links(vertex, near);
         }
+        do_most_stay
     }
 
     /// Adds the places that a vertex linked to. A removed neighbour is replaced by its own

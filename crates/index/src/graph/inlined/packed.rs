@@ -186,7 +186,8 @@ impl Remainder {
         let step = step.min(largest(way) / (middle + 0.5));
         levels.resize(way.len(), 0);
         kernels.quantise_u8(way, -middle * step, step.recip(), levels);
-        levels.iter_mut().for_each(|level| *level = bits.level_max().min(*level));
+        let level_max = bits.level_max();
+        levels.iter_mut().for_each(|level| *level = level_max.min(*level));
         rounded.clear();
         rounded.extend(levels.iter().map(|level| f32::from(*level) - middle));
         let scale = Some(squared / kernels.dot_f32(rounded, way)).filter(|of| of.is_finite());

@@ -78,7 +78,7 @@ impl GrowingGraph {
         let shares = |asked: &&Asked| asked.setting.ladder.group.halvings <= SHARED_HALVINGS_MAX;
         let queries = Vec::from_iter(all.iter().filter(shares).map(|asked| &asked.query[..]));
         let rows = self.inserted().min(view.row_count);
-        let shared = self.nearest(view, &queries, wanted * SHARED_TIMES, (None, rows), cancel)?;
+        let shared = self.nearest(view, &queries, wanted * SHARED_TIMES, None, rows, cancel)?;
         let mut shared = shared.into_iter();
         for asked in all {
             let mut truth = shares(&asked).then(|| shared.next()).flatten().unwrap_or_default();
@@ -107,8 +107,11 @@ impl GrowingGraph {
         Asked { query, setting, .. }: &Asked,
         cancel: &Cancel,
     ) -> Result<Vec<Neighbor>, Stopped> {
-        let among = (setting.allowed.as_deref(), self.visible(view, setting));
-        Ok(self.nearest(view, &[query], setting.ladder.group.wanted(), among, cancel)?.concat())
+        let allowed = setting.allowed.as_deref();
+        let rows = self.visible(view, setting);
+        Ok(self
+            .nearest(view, &[query], setting.ladder.group.wanted(), allowed, rows, cancel)?
+            .concat())
     }
 
     /// Compares queries with the allowed ones of the first rows.
@@ -117,7 +120,8 @@ impl GrowingGraph {
         view: &MemoryView,
         queries: &[&[u8]],
         k: usize,
-        (allowed, rows): (Option<&Bitmap>, u32),
+        allowed: Option<&Bitmap>,
+        rows: u32,
         cancel: &Cancel,
     ) -> Result<Vec<Vec<Neighbor>>, Stopped> {
         let mut tops = vec![TopK::new(k); queries.len()];

@@ -2,8 +2,10 @@
 
 use super::Indexes;
 use super::interim_codes::Parts;
+use crate::background::Background;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use vicinal_exec::Pools;
 use vicinal_index::{HnswParams, Scratch};
 use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim, extends_graph};
 use vicinal_segment::{BuiltIndex, GrowingGraph, MemoryView, Pressure, SegmentView, View};
@@ -21,6 +23,9 @@ const BURST_ROWS_MIN: u64 = 2 * INTERIM_ROWS_MIN;
 
 /// A burst is over after this many consecutive checks with few new rows, one second in total.
 const BURST_LOOKS: u32 = 4;
+
+/// Fewer rows wait for the next check, since waking a thread costs more than scanning them.
+const LINKED_AT_ONCE_MIN: u32 = 16;
 
 /// Maximum rows in a graph. Further rows are scanned.
 const GRAPH_ROWS_MAX: u64 = 1 << 20;
@@ -55,25 +60,55 @@ impl Indexes {
             && !memory().any(is_behind)
             && self.uncoded(&view, Parts::All).is_empty()
             && self.unlisted(&view).is_none();
-        if is_idle || self.is_growing.swap(true, Ordering::AcqRel) {
-            return false;
+        if !is_idle {
+            self.submit_growth(&background, Some(Arc::clone(background.pools())), move |this| {
+                this.code_rows();
+                this.list_rows();
+                let begin = |growing: &MemoryView| this.begin_graphs(growing);
+                if is_new && let Err(error) = this.base.view().growing().try_for_each(begin) {
+                    tracing::warn!(group = %this.base.group, "a growing segment stays without a graph: {error}");
+                }
+                this.insert_rows();
+            });
         }
-        let (this, meter) = (Arc::clone(self), Arc::clone(background.meter()));
-        let pools = Arc::clone(background.pools());
+        false
+    }
+
+    /// Queues the insertion of rows that were just written, if they are for an extension. Searches scan
+    /// them until then, which soon takes longer than its walk.
+    pub(crate) fn request_links(self: &Arc<Self>) {
+        let is_behind = |growing: &MemoryView| {
+            let mut extensions = growing.graphs.iter().filter(|graph| graph.is_extension());
+            extensions.any(|graph| graph.missing(growing) >= LINKED_AT_ONCE_MIN)
+        };
+        if self.base.view().growing().any(is_behind)
+            && let Some(background) = self.base.background.upgrade()
+            && background.budget().pressure() == Pressure::Calm
+        {
+            self.submit_growth(&background, None, Self::insert_rows);
+        }
+    }
+
+    /// Queues a job, unless one of this shard is queued or runs. It has `pools` if it uses their threads.
+    fn submit_growth(
+        self: &Arc<Self>,
+        background: &Background,
+        pools: Option<Arc<Pools>>,
+        job: impl FnOnce(&Self) + Send + 'static,
+    ) {
+        if self.is_growing.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let this = Arc::clone(self);
+        let meter = Arc::clone(background.meter());
         let submitted = background.growers().submit(move || {
-            let _metering = meter.begin(pools.grow());
-            this.code_rows();
-            this.list_rows();
-            if is_new && let Err(error) = this.base.view().growing().try_for_each(|of| this.begin_graphs(of)) {
-                tracing::warn!(group = %this.base.group, "a growing segment stays without a graph: {error}");
-            }
-            this.insert_rows();
+            let _metering = meter.begin_with(pools.as_deref().map(Pools::grow));
+            job(&this);
             this.is_growing.store(false, Ordering::Release);
         });
         if submitted.is_err() {
             self.is_growing.store(false, Ordering::Release);
         }
-        false
     }
 
     /// Whether rows lack codes, lists or a graph, whichever replica would make them.

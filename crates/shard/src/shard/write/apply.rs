@@ -93,6 +93,7 @@ impl Shard {
         if let Some(lacking) = lacking {
             self.fetch_for(lacking, &commands[outcomes.len()..]);
         }
+        self.indexes.request_links();
         outcomes
     }
 

@@ -91,7 +91,7 @@ impl Extension {
         walk.found.sort_unstable();
         walk.found.clone_into(in_base);
         let reach = Reach::new(BEAM, LINKS, &never).judged(&|_| None);
-        let ended = self.walk_on((self.inserted(), is_alive), reach, walk, &mut work);
+        let ended = self.walk_on(base, self.inserted(), is_alive, reach, walk, &mut work);
         ended.expect("nobody cancels an insertion");
         walk.found.sort_unstable();
         work

@@ -4,7 +4,7 @@ use super::*;
 use crate::random::mix;
 use crate::{Index, IndexParams, Progress};
 use proptest::prelude::*;
-use vicinal_types::{Bitmap, ElementType, GraphCodes, GraphParams, Metric};
+use vicinal_types::{Bitmap, ElementType, GraphCodes, GraphParams, Metric, VectorType};
 
 fn rows(dim: u32, count: u32, values: u64, seed: u64) -> Vectors {
     let kind = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a right type");
@@ -54,7 +54,7 @@ proptest! {
         let base = compact(&rows(dim, base_rows, values, !seed));
         prop_assume!(base.is_extensible());
         let fresh = rows(dim, count, values, seed);
-        let extension = Extension::new(&base, fresh.vector_type(), count).expect("there is memory");
+        let extension = Extension::new(&base, &fresh, count).expect("there is memory");
         let mut live = Bitmap::full(count as usize);
         for new in 0..count {
             extension.insert_next(&base, |row| fresh.row(row), Some(&live));

@@ -1,0 +1,90 @@
+"""The steady change of rows that benches/churn.sh makes, and the recall of answers meanwhile."""
+
+import argparse
+from collections import deque
+from dataclasses import dataclass
+
+import numpy as np
+import recalls
+from files import PLAIN
+from rows import Floats, Mask
+from server import Report
+
+WINDOW_SECONDS = 10
+BATCHES_PER_SECOND = 10
+# The queries whose recall is judged, in turn. One follows each batch.
+JUDGED = 200
+
+
+@dataclass(frozen=True)
+class Batch:
+    """The vector of each id that is written, and the ids that are deleted."""
+
+    written: dict[int, Floats]
+    deleted: list[int]
+
+
+@dataclass(frozen=True)
+class Probe:
+    """An answer, and the vectors that were stored when it was given. Both number the vectors."""
+
+    query: int
+    found: list[int]
+    stored: Mask
+
+
+class Changes:
+    """The same batches in every run. A vector that leaves comes back when its turn comes."""
+
+    def __init__(self, vectors: Floats, options: argparse.Namespace) -> None:
+        self.vectors, self.options = vectors, options
+        self.random = np.random.default_rng(67)
+        self.ids, self.next_id = list(range(options.rows)), options.rows
+        self.vector_of = {id: id for id in self.ids}
+        self.stored = np.arange(len(vectors)) < options.rows
+        self.spare = deque(range(options.rows, len(vectors)))
+
+    def leave(self, id: int) -> None:
+        self.spare.append(self.vector_of.pop(id))
+        self.stored[self.spare[-1]] = False
+
+    def enter(self, id: int) -> Floats:
+        self.vector_of[id] = vector = self.spare.popleft()
+        self.stored[vector] = True
+        entered: Floats = self.vectors[vector]
+        return entered
+
+    def batch(self) -> Batch:
+        """New rows take the places of the deleted ones in `ids`."""
+        replaced, others = (
+            count // BATCHES_PER_SECOND for count in (self.options.replaced, self.options.others)
+        )
+        places = self.random.choice(len(self.ids), replaced + others, replace=False).tolist()
+        before = [self.ids[place] for place in places]
+        for id in before:
+            self.leave(id)
+        for place in places[replaced:]:
+            self.ids[place], self.next_id = self.next_id, self.next_id + 1
+        written = {self.ids[place]: self.enter(self.ids[place]) for place in places}
+        return Batch(written, before[replaced:])
+
+    def probe(self, query: int, ids: list[int]) -> Probe:
+        return Probe(query, [self.vector_of[id] for id in ids], self.stored.copy())
+
+
+def all_keys(queries: Floats, vectors: Floats, metric: str) -> Floats:
+    """Returns a row for each query, in which smaller is nearer."""
+    lengths, products = np.einsum("ij,ij->i", vectors, vectors), queries @ vectors.T
+    keys: Floats = lengths - 2 * products if metric == "l2" else -products / np.sqrt(lengths)
+    return keys
+
+
+def recall(probes: list[Probe], keys: Floats) -> Report:
+    """Ties cost nothing."""
+
+    def of(probe: Probe) -> float:
+        own = keys[probe.query]
+        last = np.partition(own[probe.stored], PLAIN.k - 1)[PLAIN.k - 1]
+        return float((own[probe.found] <= last + 1e-6 * abs(last)).sum() / PLAIN.k)
+
+    return recalls.summed(map(of, probes))
