@@ -13,7 +13,15 @@ from typing import Any
 
 import numpy as np
 import recalls
-from changes import BATCHES_PER_SECOND, JUDGED, WINDOW_SECONDS, Changes, Probe, all_keys, recall
+from changes import (
+    BATCHES_PER_SECOND,
+    JUDGED,
+    WINDOW_SECONDS,
+    Changes,
+    Probe,
+    all_keys,
+    recall,
+)
 from files import METRICS, PLAIN, Files
 from measure import CPU, head, row, say
 from peer import cpu_of

@@ -15,7 +15,15 @@ from statistics import median
 import numpy as np
 import qdrant_edge as q
 import recalls
-from changes import BATCHES_PER_SECOND, JUDGED, WINDOW_SECONDS, Changes, Probe, all_keys, recall
+from changes import (
+    BATCHES_PER_SECOND,
+    JUDGED,
+    WINDOW_SECONDS,
+    Changes,
+    Probe,
+    all_keys,
+    recall,
+)
 from files import PLAIN, Files
 from measure import head, row, say
 from peer import BATCH, EFFORTS
