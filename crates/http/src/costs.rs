@@ -18,17 +18,17 @@ pub(crate) const EXPRESSION_COPIES: usize = 4;
 /// An encoded answer of this size has a few megabytes as JSON at most, and is not charged.
 pub(crate) const SMALL_ANSWER_BYTES: usize = 32 << 10;
 
-/// JSON is charged in pieces of this size.
+/// The room for JSON grows by one part in so many, and by at least so many bytes. Doubling would take twice
+/// the budget before a text is refused.
+const GROWTH_ONE_IN: usize = 4;
 const PIECE_BYTES: usize = 128 << 10;
 
 /// A dynamic message keeps its fields in a tree, whose smallest node has room for eleven.
 const DYNAMIC_MESSAGE_BYTES: usize = 12 * size_of::<Value>();
 
-/// A text that is charged while it grows.
+/// A text whose room is charged before it is taken.
 struct Charged<'a> {
     text: Vec<u8>,
-    /// It is charged up to this length.
-    paid: usize,
     memory: &'a SearchMemory,
     refusal: Option<Error>,
 }
@@ -49,11 +49,11 @@ pub(crate) fn charge_declaration(text: &[u8], memory: &SearchMemory) -> Result<(
 
 /// The JSON of a large answer, with the end of its line.
 pub(crate) fn charged_json(answer: &impl Serialize, memory: &SearchMemory) -> Result<Vec<u8>> {
-    let mut out = Charged { text: Vec::new(), paid: 0, memory, refusal: None };
-    if let Err(error) = serde_json::to_writer(&mut out, answer) {
+    let mut out = Charged { text: Vec::new(), memory, refusal: None };
+    let written = serde_json::to_writer(&mut out, answer).map_err(io::Error::from);
+    if let Err(error) = written.and_then(|()| io::Write::write_all(&mut out, b"\n")) {
         return Err(out.refusal.unwrap_or_else(|| broken().caused_by(error)));
     }
-    out.text.push(b'\n');
     Ok(out.text)
 }
 
@@ -97,10 +97,13 @@ pub(crate) fn broken() -> Error {
 
 impl Charged<'_> {
     #[cold]
-    fn pay(&mut self, bytes: usize) -> Result<()> {
+    fn grow(&mut self, least: usize) -> Result<()> {
         look()?;
-        self.paid += bytes;
-        self.memory.take(bytes)
+        let capacity = self.text.capacity();
+        let more = least.max(PIECE_BYTES).max(capacity / GROWTH_ONE_IN);
+        self.memory.take(more)?;
+        self.text.reserve_exact(capacity + more - self.text.len());
+        Ok(())
     }
 }
 
@@ -111,8 +114,8 @@ impl io::Write for Charged<'_> {
 
     #[inline]
     fn write_all(&mut self, more: &[u8]) -> io::Result<()> {
-        if self.text.len() + more.len() > self.paid
-            && let Err(refusal) = self.pay(more.len().max(PIECE_BYTES))
+        if self.text.len() + more.len() > self.text.capacity()
+            && let Err(refusal) = self.grow(more.len())
         {
             self.refusal = Some(refusal);
             return Err(io::ErrorKind::OutOfMemory.into());

@@ -12,8 +12,11 @@ use vicinal_types::{ColumnType, Error, IdType, Result, ScalarType, Schema};
 /// Maximum encoded size of an integer or a string length.
 const NUMBER_BYTES_MAX: usize = 10;
 
-/// About the memory of an integer or an empty string, which take one byte in a message.
-const NUMBER_MEMORY_BYTES: usize = 16;
+/// The memory of an integer, which may take one byte in a message: once in its array, and once converted.
+const NUMBER_MEMORY_BYTES: usize = 2 * size_of::<i64>();
+
+/// The same for an empty text.
+const TEXT_MEMORY_BYTES: usize = size_of::<i32>() + size_of::<String>();
 
 /// So few numbers of a query are not counted. They are a million in the largest batch.
 const FEW_NUMBERS: usize = 64;
@@ -25,12 +28,22 @@ pub struct Size {
     bytes: usize,
     /// Integers and lengths, each of one to [`NUMBER_BYTES_MAX`] bytes.
     numbers: usize,
+    /// The memory that the values with those numbers take besides their bytes.
+    overhead: usize,
 }
 
 impl Size {
     /// Just so many bytes.
     pub fn of_bytes(bytes: usize) -> Self {
-        Self { bytes, numbers: 0 }
+        Self { bytes, ..Self::default() }
+    }
+
+    fn of_numbers(count: usize) -> Self {
+        Self { bytes: 0, numbers: count, overhead: count * NUMBER_MEMORY_BYTES }
+    }
+
+    fn of_texts(count: usize, bytes: usize) -> Self {
+        Self { bytes, numbers: count, overhead: count * TEXT_MEMORY_BYTES }
     }
 
     /// The minimum size in bytes.
@@ -48,6 +61,7 @@ impl AddAssign for Size {
     fn add_assign(&mut self, other: Self) {
         self.bytes += other.bytes;
         self.numbers += other.numbers;
+        self.overhead += other.overhead;
     }
 }
 
@@ -57,15 +71,15 @@ impl Wanted<'_> {
         let is_bare = self.columns.is_empty()
             && schema.id_type() == IdType::Int64
             && schema.shard_key().is_none();
-        is_bare.then_some(Size { bytes: 0, numbers: 1 })
+        is_bare.then_some(Size::of_numbers(1))
     }
 
     /// The size of a row in an answer.
     pub fn size(&self, (rows, row): Source<'_>) -> Size {
         let at = row as usize;
         let of_value = |value| match value {
-            IdRef::Int(_) => Size { bytes: 0, numbers: 1 },
-            IdRef::Str(text) => Size { bytes: text.len(), numbers: 1 },
+            IdRef::Int(_) => Size::of_numbers(1),
+            IdRef::Str(text) => Size::of_texts(1, text.len()),
         };
         let mut size = of_value(id_ref(&rows.ids, at));
         if let Some(keys) = rows.keys() {
@@ -74,16 +88,16 @@ impl Wanted<'_> {
         for (column, default) in self.columns.iter().zip(&self.defaults) {
             size += match column.kind {
                 ColumnType::Vector(kind) => {
-                    Size { bytes: self.element(kind).row_bytes(kind.dim()), numbers: 0 }
+                    Size::of_bytes(self.element(kind).row_bytes(kind.dim()))
                 }
                 ColumnType::Scalar { scalar, .. } => match rows.scalars(column.id) {
                     Some(values) if column.sparse.is_some() => {
                         let count = columns::sparse::pairs(values, at).len();
-                        Size { bytes: 4 * count, numbers: 1 + count }
+                        Size { bytes: 4 * count, ..Size::of_numbers(1 + count) }
                     }
                     Some(values) if let Some(kind) = column.multi => {
                         let bytes = columns::multi::list(values, at, kind).vectors.len();
-                        Size { bytes, numbers: 1 }
+                        Size { bytes, ..Size::of_numbers(1) }
                     }
                     Some(values) => of_values(scalar, values, at..at + 1),
                     // The row is older than the column.
@@ -110,17 +124,17 @@ fn of_values(scalar: ScalarType, values: &ArrayRef, range: Range<usize>) -> Size
         | ScalarType::Int16
         | ScalarType::Int32
         | ScalarType::Int64
-        | ScalarType::Timestamp => Size { bytes: 0, numbers: count },
-        ScalarType::Float32 => Size { bytes: 4 * count, numbers: 0 },
-        ScalarType::Float64 => Size { bytes: 8 * count, numbers: 0 },
+        | ScalarType::Timestamp => Size::of_numbers(count),
+        ScalarType::Float32 => Size::of_bytes(4 * count),
+        ScalarType::Float64 => Size::of_bytes(8 * count),
         ScalarType::String | ScalarType::Json => {
             let texts = between(values.as_string::<i32>().value_offsets());
-            Size { bytes: texts.len(), numbers: count }
+            Size::of_texts(count, texts.len())
         }
         ScalarType::Array(item) => {
             let lists = values.as_list::<i32>();
             let mut size = of_values(item.scalar(), lists.values(), between(lists.value_offsets()));
-            size += Size { bytes: 0, numbers: count };
+            size += Size::of_numbers(count);
             size
         }
     }
@@ -132,13 +146,15 @@ pub struct AnswerRoom {
     bytes_max: usize,
     taken: AtomicUsize,
     numbers: AtomicUsize,
+    overhead: AtomicUsize,
     memory: AnswerMemory,
 }
 
 impl AnswerRoom {
     /// Room for `bytes_max` bytes, charged to `memory`.
     pub fn new(bytes_max: usize, memory: AnswerMemory) -> Self {
-        Self { bytes_max, taken: AtomicUsize::new(0), numbers: AtomicUsize::new(0), memory }
+        let zero = AtomicUsize::default;
+        Self { bytes_max, taken: zero(), numbers: zero(), overhead: zero(), memory }
     }
 
     /// A budget of the same size for another answer.
@@ -160,16 +176,18 @@ impl AnswerRoom {
         let bytes = size.least();
         let before = self.taken.fetch_add(bytes, Ordering::Relaxed);
         before.saturating_add(bytes) <= self.bytes_max
-            && (size.numbers <= FEW_NUMBERS
-                || self
-                    .holds(self.numbers.fetch_add(size.numbers, Ordering::Relaxed) + size.numbers))
+            && (size.numbers <= FEW_NUMBERS || self.take_overhead(size))
             && self.memory.take(bytes)
     }
 
-    /// Whether one request may have so many numbers in memory. A page is already cut to size.
-    fn holds(&self, numbers: usize) -> bool {
-        self.bytes_max == usize::MAX
-            || numbers * NUMBER_MEMORY_BYTES <= self.memory.request_bytes_max()
+    fn take_overhead(&self, size: Size) -> bool {
+        self.numbers.fetch_add(size.numbers, Ordering::Relaxed);
+        self.holds(self.overhead.fetch_add(size.overhead, Ordering::Relaxed) + size.overhead)
+    }
+
+    /// Whether the values of one request may have this overhead. A page is already cut to size.
+    fn holds(&self, overhead: usize) -> bool {
+        self.bytes_max == usize::MAX || overhead <= self.memory.request_bytes_max()
     }
 
     /// Refuses an answer that is too large for a message or for the remaining memory. Otherwise
@@ -181,7 +199,7 @@ impl AnswerRoom {
         let (bytes, max) = (self.taken.load(Ordering::Relaxed), self.bytes_max);
         if bytes <= max {
             let numbers = self.numbers.load(Ordering::Relaxed);
-            if numbers > 0 && !self.holds(numbers) {
+            if numbers > 0 && !self.holds(self.overhead.load(Ordering::Relaxed)) {
                 return Err(Error::exhausted(format!(
                     "the {numbers} values of the answer need more than {} bytes of memory, its share of memory.limit_bytes; ask for fewer rows or columns",
                     self.memory.request_bytes_max()

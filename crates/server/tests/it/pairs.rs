@@ -30,7 +30,8 @@ const BATCH_PATIENCE: Duration = Duration::from_millis(700);
 const PATIENCE_PER_MIB: Duration = Duration::from_millis(20);
 
 /// These always run to their end, and must be refused. They show that the test reaches the budget.
-const TOO_LARGE: [&str; 2] = ["queries and bounds", "rows and keys"];
+const TOO_LARGE: [&str; 4] =
+    ["queries and bounds", "rows and keys", "rows and columns", "columns and groups"];
 
 /// The time between two looks at the allocator. It hands out a few megabytes meanwhile.
 const PAUSE: Duration = Duration::from_millis(8);
