@@ -1,7 +1,7 @@
 //! The request and the result of a search, for every kind of index.
 
 use crate::{Neighbor, Work};
-use vicinal_types::{Bitmap, Standing, Stopped};
+use vicinal_types::{Bitmap, MaskedSearch, Standing, Stopped};
 
 /// The parameters of a search.
 #[derive(Clone, Copy, Debug)]
@@ -110,6 +110,12 @@ impl Search<'_> {
     pub(crate) fn passing(&self, rows: u32) -> usize {
         self.allowed
             .map_or(rows as usize, |allowed| self.allowed_count.unwrap_or_else(|| allowed.count()))
+    }
+
+    /// The same search among `passing` of the `rows` of a graph of records.
+    pub(crate) fn masked(&self, rows: u32, passing: usize) -> MaskedSearch {
+        let masked = MaskedSearch::new(self.effort, self.k, rows.into(), passing as u64);
+        MaskedSearch { is_shortlist: self.is_shortlist, ..masked }
     }
 
     /// Turns a deadline error into success with partial results, if these are allowed.

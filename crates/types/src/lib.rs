@@ -59,6 +59,10 @@
 //!   *plan*.
 //! * **scan**: comparing a query with every row that passes.
 //! * **walk**: a search along the links of a graph.
+//! * **extension**: the graph of fresh rows that are linked to a sealed compact graph, their **base**.
+//! * **vicinity**: the vertices at which a walk over a base has ended. An **onward** walk enters the
+//!   extension from there.
+//! * **gathering**: finding the passing rows around the end of an unfiltered walk.
 //! * **landmark**: a vertex at which a walk may start.
 //! * **codes**: short forms of vectors, from which distances are estimated.
 //! * **lists**: the rows of an IVF index, grouped by their nearest centroid.
@@ -155,6 +159,7 @@ mod ids_from;
 mod index;
 mod json;
 pub mod limits;
+mod masked_search;
 mod node_name;
 mod plain_json;
 mod profile;
@@ -190,6 +195,7 @@ pub use index::{
 };
 pub use index::{FlatCodes, IvfCodes, IvfParams, TruncatedParams};
 pub use json::{JsonError, check_json};
+pub use masked_search::MaskedSearch;
 pub use node_name::node_name;
 pub use plain_json::{PlainJson, parse_json};
 pub use profile::{CodeErrors, Neighborhood, Spread, VectorProfile};

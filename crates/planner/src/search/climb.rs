@@ -13,7 +13,6 @@
 //! Far segments are too slow for either. Their search takes one generous rung instead.
 
 use super::class::{Class, Group, Route, Sorter};
-use super::filters::looks_at_codes;
 use super::ladder::{Ladder, RUNGS};
 use super::recall::Recall;
 use super::verdicts::{Verdict, Verdicts};
@@ -174,7 +173,7 @@ impl Climb {
     /// Whether so few rows pass that a walk from one to the next costs more than their codes. The
     /// query lies among other rows, so it would need a wide beam.
     fn are_few(&self) -> bool {
-        looks_at_codes(BLIND_BEAM_MIN, self.ladder.rows, self.ladder.passing)
+        self.ladder.masked(BLIND_BEAM_MIN).looks_at_codes()
     }
 
     fn scans_codes(&self) -> bool {

@@ -2,8 +2,8 @@
 
 use super::class::{Group, Rivalry, Route, Sorter, recall_band};
 use super::unit::{EffortUnit, rounded_up};
-use vicinal_types::Bearing;
 use vicinal_types::limits::EFFORT_MAX;
+use vicinal_types::{Bearing, MaskedSearch};
 
 /// The rungs of a ladder. Each has √2 times the effort of the one before.
 pub const RUNGS: usize = 16;
@@ -89,6 +89,11 @@ impl Ladder {
         self.rows += other.rows;
         self.passing += other.passing;
         self.group = Group::new(Route::Far, self.group.k(), self.passing as f32 / self.rows as f32);
+    }
+
+    /// The same search at an effort that need not be a rung's.
+    pub(crate) fn masked(&self, effort: usize) -> MaskedSearch {
+        MaskedSearch::new(effort, self.group.wanted(), self.rows, self.passing)
     }
 
     /// The highest rung that is of use, or else the first.

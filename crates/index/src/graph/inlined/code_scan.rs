@@ -32,18 +32,6 @@ const ROWS_WRITTEN: usize = 4;
 /// Number of codes prefetched ahead.
 const CODES_AHEAD: usize = 2 * RECORDS_AT_ONCE;
 
-/// Rows reranked per requested result, and per unit of effort.
-const RERANKED_PER_RESULT: usize = 8;
-const RERANKED_PER_CANDIDATE: usize = 3;
-
-/// The factor on the effort of a scan in a graph with lists. An effort must find as much by the scan
-/// as by the lists, which give way to it from some effort on.
-const EFFORT_BESIDE_LISTS: usize = 3;
-
-/// The cost of an unfiltered walk per candidate, in codes scanned. Under a filter, it grows with
-/// the ratio of all rows to passing rows. Measured on 384 dimensions.
-const CODES_PER_CANDIDATE: u64 = 60;
-
 /// The codes that a scan reads.
 #[derive(Clone, Debug)]
 pub(super) enum ScanCodes {
@@ -123,29 +111,22 @@ pub(super) enum Way {
 impl Way {
     /// The cheapest method when `passing` of `rows` rows pass.
     pub(super) fn choose(search: &Search<'_>, rows: u32, passing: usize) -> Self {
-        let (effort, rows, passing) = (search.effort as u64, u64::from(rows), passing as u64);
-        if passing <= 2 * reranked(search) as u64 || search.allowed.is_none() && effort >= rows {
+        let masked = search.masked(rows, passing);
+        if masked.compares_all() || search.allowed.is_none() && masked.effort >= masked.rows {
             return Self::Compare;
         }
-        let walked = effort.saturating_mul(CODES_PER_CANDIDATE) as f64 * rows as f64;
-        if search.allowed.is_some() && walked >= (passing as f64).powi(2) {
+        if search.allowed.is_some() && masked.looks_at_codes() {
             return Self::Codes;
         }
         Self::Walk
     }
 }
 
-/// How many rows are compared again.
-fn reranked(search: &Search<'_>) -> usize {
-    let results = if search.is_shortlist { search.k } else { search.k * RERANKED_PER_RESULT };
-    results.max(search.effort * RERANKED_PER_CANDIDATE)
-}
-
 impl Graph {
     /// How many rows are compared after a scan, for the effort of a walk.
     pub(super) fn compared_after_scan(&self, search: &Search<'_>) -> usize {
-        let times = if self.has_lists() { EFFORT_BESIDE_LISTS } else { 1 };
-        reranked(&Search { effort: search.effort.saturating_mul(times), ..*search })
+        let masked = search.masked(self.rows, search.passing(self.rows));
+        usize::try_from(masked.compared_after_scan(self.has_lists())).unwrap_or(usize::MAX)
     }
 
     /// The nearest `k` allowed rows, by their codes and then by so many rows as the effort says.

@@ -23,16 +23,6 @@ const ROWS_PER_CENTROID: u32 = 32;
 const JUDGED_ONE_IN: usize = 16;
 const HELD_MIN: f64 = 0.95;
 
-/// If more than one row in so many passes, a walk is faster. The planner has these figures too.
-const PASSING_ONE_IN: usize = 6;
-
-/// Lists probed for each candidate of a search for ten, if all rows passed.
-const PROBED_PER_CANDIDATE: f64 = 0.9;
-
-/// At most one list in so many is probed, and at most so many rows are read for each that passes.
-const PROBED_ONE_IN: usize = 4;
-const READ_PER_PASSING: usize = 12;
-
 /// Makes a graph's lists on the pool it is called in, unless they would be of no use.
 pub(super) fn build(
     graph: &Graph,
@@ -96,27 +86,14 @@ impl Graph {
         cancel: &Cancel,
     ) -> Result<Option<Found>, Stopped> {
         let Some(lists) = &self.lists else { return Ok(None) };
-        let (rows, passing) = (self.rows as usize, search.passing(self.rows));
-        let Some(count) = probed(search, (lists.list_count(), rows, passing)) else {
+        let masked = search.masked(self.rows, search.passing(self.rows));
+        let Some(count) = masked.probed(lists.list_count() as u64) else {
             return Ok(None);
         };
         let (search, scratch) =
             (Search { effort: count, ..*search }, &mut scratch.part(|own| &mut own.lists));
         lists.search_strewn(vectors, query, &search, scratch, cancel)
     }
-}
-
-/// How many of the lists a search probes, if that pays. The `k` nearest passing rows lie as far out as
-/// many more of all rows, and the lists that hold them grow with the fourth root of that.
-fn probed(search: &Search<'_>, (lists, rows, passing): (usize, usize, usize)) -> Option<usize> {
-    let tens = (search.k as f64 / 10.0).max(1.0);
-    let farther = (tens * rows as f64 / passing as f64).sqrt().sqrt();
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it saturates")]
-    let count = (PROBED_PER_CANDIDATE * search.effort as f64 / tens * farther).ceil() as usize;
-    let pays = passing * PASSING_ONE_IN <= rows
-        && count <= lists / PROBED_ONE_IN
-        && count * (rows / lists) <= passing * READ_PER_PASSING;
-    pays.then_some(count)
 }
 
 #[cfg(test)]

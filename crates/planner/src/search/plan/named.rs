@@ -1,12 +1,11 @@
-//! The way through an index for an effort that the request names. The index chooses it by the same rules.
+//! The way through an index for an effort that the request names. A [`MaskedSearch`] names it, as for the index.
 
 use super::{Candidate, Prediction, SearchPlan, Segment, Way};
 use crate::search::cost::Cost;
 use crate::search::effort::{Indexed, NAMED};
-use crate::search::filters::{
-    compared, compared_after_scan, listed_codes, looks_at_codes, probed_lists,
-};
+use crate::search::filters::listed_codes;
 use crate::search::unit::EffortUnit;
+use vicinal_types::MaskedSearch;
 use vicinal_types::limits::EFFORT_MAX;
 
 pub(super) fn way(
@@ -31,19 +30,17 @@ pub(super) fn way(
         Candidate { way, predicted: Some(predicted), reason: NAMED }
     };
     if passing < rows && indexed.has_codes {
-        if passing <= 2 * compared(effort, k) {
+        let masked = MaskedSearch::new(effort, k, rows, passing);
+        if masked.compares_all() {
             let reason = "so few rows pass that the index compares with them, too";
             return Candidate::refused(Way::Codes, reason);
         }
-        if let Some(lists) = probed_lists(effort, k, rows, passing).filter(|_| has_lists) {
+        if let Some(lists) = masked.probed(rows.isqrt()).filter(|_| has_lists) {
             let codes = listed_codes(lists, rows);
-            return by(
-                Way::Codes,
-                Cost::of_codes(codes, compared(effort, k), indexed, segment.row),
-            );
+            return by(Way::Codes, Cost::of_codes(codes, masked.compared(), indexed, segment.row));
         }
-        if looks_at_codes(effort, rows, passing) {
-            let compared = compared_after_scan(effort, k, has_lists);
+        if masked.looks_at_codes() {
+            let compared = masked.compared_after_scan(has_lists);
             return by(Way::Codes, Cost::of_codes(passing, compared, indexed, segment.row));
         }
     }

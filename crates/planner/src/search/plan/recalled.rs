@@ -5,7 +5,7 @@ use crate::search::class::Route;
 use crate::search::climb::{Climb, FIRST_OF_CODES};
 use crate::search::cost::{Cost, MASKED_FACTOR};
 use crate::search::effort::{CHECKED, Indexed, OUT_OF_REACH};
-use crate::search::filters::{compared, listed_codes, looks_at_codes, probed_lists};
+use crate::search::filters::listed_codes;
 use crate::search::ladder::Ladder;
 use crate::search::recall::Recall;
 use crate::search::unit::EffortUnit;
@@ -42,12 +42,12 @@ impl Wish<'_> {
             return candidates.push(Candidate::refused(Way::Index, OUT_OF_REACH));
         };
         let is_coded = indexed.has_codes && main.group.halvings > 0;
-        let are_few = is_coded && looks_at_codes(effort, main.rows, main.passing);
+        let are_few = is_coded && main.masked(effort).looks_at_codes();
         if !is_coded || main.group.route == Route::Own {
             let way = if are_few { Way::Codes } else { Way::Index };
             return candidates.push(self.way(way, main, main.rung_of(effort)));
         }
-        let lists = probed_lists(effort, wanted, main.rows, main.passing);
+        let lists = main.masked(effort).probed(main.rows.isqrt());
         if let Some(lists) = lists.filter(|_| indexed.has_lists) {
             let ladder = main.by(Route::Lists);
             candidates.push(self.way(Way::Codes, ladder, ladder.rung_of(lists).saturating_sub(1)));
@@ -100,7 +100,7 @@ impl Wish<'_> {
         let row = self.segment.row;
         let effort = ladder.has(rung).then(|| ladder.effort(rung))?;
         let route = ladder.group.route;
-        let compared = compared(effort, ladder.group.wanted());
+        let compared = ladder.masked(effort).compared();
         let visits = indexed.verdicts.and_then(|all| all.visits(ladder.group, rung));
         let cost = match (route, visits) {
             (Route::Codes, _) => Cost::of_codes(ladder.passing, effort as u64, indexed, row),
