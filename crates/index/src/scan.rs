@@ -25,6 +25,9 @@ const ROWS_PER_CHECK: u32 = 512;
 /// earlier ones are compared, however few a word has.
 const GATHERED_MAX: usize = 256;
 
+/// The pages of so few scattered rows are all asked for at once, so that their addresses are translated side by side.
+const FEW_ROWS: usize = 64;
+
 /// Groups of rows whose nearest ones give a first threshold.
 const LANES: usize = 16;
 
@@ -200,6 +203,9 @@ impl Scan<'_> {
                 prefetch(self.vectors.row(row));
             }
         };
+        if rows.len() <= FEW_ROWS {
+            rows.iter().for_each(|row| prefetch(&self.vectors.row(*row)[..1]));
+        }
         (0..ahead).for_each(ask);
         for (at, &row) in rows.iter().enumerate() {
             ask(at + ahead);

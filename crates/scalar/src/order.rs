@@ -9,6 +9,9 @@ use vicinal_filter::{Set, Test};
 const MEMBERS_MIN: usize = 64;
 const ROWS_PER_MEMBER: usize = 256;
 
+/// The end of a range is looked for so many places after its start, and then each time so many times as far.
+const FIRST_STEP: usize = 16;
+
 /// The positions of values, in ascending order of value.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Order<'a> {
@@ -28,16 +31,27 @@ impl<'a> Order<'a> {
 
     /// The first place from `from` on whose key is not below.
     fn first_not_below(&self, from: usize, key: Key<'_>) -> usize {
-        self.partition(from, |own| own < key)
+        self.partition(from..self.len(), |own| own < key)
     }
 
     fn first_above(&self, from: usize, key: Key<'_>) -> usize {
-        self.partition(from, |own| own <= key)
+        self.partition(from..self.len(), |own| own <= key)
     }
 
-    /// The first place from `from` on whose key is not `below`.
-    fn partition(&self, from: usize, below: impl Fn(Key<'a>) -> bool) -> usize {
-        let (mut low, mut high) = (from, self.len());
+    /// The same for the end of a range. Most ranges are short, so it looks near their start first.
+    fn end_after(&self, start: usize, last: Key<'_>) -> usize {
+        let mut low = start;
+        let mut step = FIRST_STEP;
+        while low + step < self.len() && self.key(low + step) <= last {
+            low += step + 1;
+            step *= FIRST_STEP;
+        }
+        self.partition(low..self.len().min(low + step), |own| own <= last)
+    }
+
+    /// The first of some places whose key is not `below`, or else their end.
+    fn partition(&self, places: Range<usize>, below: impl Fn(Key<'a>) -> bool) -> usize {
+        let Range { start: mut low, end: mut high } = places;
         while low < high {
             let middle = low.midpoint(high);
             if below(self.key(middle)) {
@@ -54,7 +68,7 @@ impl<'a> Order<'a> {
     pub(crate) fn ranges(&self, test: &Test, rows: usize) -> Option<Vec<Range<usize>>> {
         let between = |min: Key<'_>, max: Key<'_>| {
             let start = self.first_not_below(0, min);
-            start..self.first_above(start, max)
+            start..self.end_after(start, max)
         };
         let range = match test {
             Test::In(set) => return self.members(set, rows),
@@ -80,7 +94,7 @@ impl<'a> Order<'a> {
             Bound::Unbounded => 0,
         };
         let end = match max {
-            Bound::Included(max) => self.first_above(start, Key::Text(max.as_bytes())),
+            Bound::Included(max) => self.end_after(start, Key::Text(max.as_bytes())),
             Bound::Excluded(max) => self.first_not_below(start, Key::Text(max.as_bytes())),
             Bound::Unbounded => self.len(),
         };
@@ -94,7 +108,7 @@ impl<'a> Order<'a> {
             Key::Text(text) => text.starts_with(prefix),
             Key::Number(_) => false,
         };
-        start..self.partition(start, begins)
+        start..self.partition(start..self.len(), begins)
     }
 
     /// Whether looking up the members of a set is faster than scanning all `rows` rows.
@@ -123,7 +137,7 @@ impl<'a> Order<'a> {
         for member in members {
             let start = self.first_not_below(from, member);
             let is_there = start < self.len() && self.key(start) == member;
-            from = if is_there { self.first_above(start, member) } else { start };
+            from = if is_there { self.end_after(start, member) } else { start };
             if start < from {
                 ranges.push(start..from);
             }

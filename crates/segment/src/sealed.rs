@@ -31,6 +31,7 @@ use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
+use vicinal_distance::prefetch;
 use vicinal_exec::{Home, Pools};
 use vicinal_planner::{Hardness, IndexChoice};
 use vicinal_scalar::ScalarIndex;
@@ -44,6 +45,9 @@ use vicinal_types::{
 /// for each. Longer documents mostly have long strings, of which the index keeps only a hash.
 const PATHS_BUILD_FACTOR: u64 = 2;
 const PATHS_BUILD_ROW_BYTES: u64 = 1_024;
+
+/// The ids that are looked up side by side.
+const IDS_TOGETHER: usize = 64;
 
 /// The rows of a sealed segment.
 #[derive(Debug)]
@@ -243,10 +247,25 @@ impl SegmentFile {
         own.find(|row| id_is(&self.rows.ids, *row as usize, name.id))
     }
 
-    /// The rows of an id in all tenants, even if deleted.
-    pub(crate) fn rows_of_id(&self, id: IdRef<'_>) -> impl Iterator<Item = u32> {
-        let rows = self.with_hash(id.hash(), id).iter().copied();
-        rows.filter(move |row| id_is(&self.rows.ids, *row as usize, id))
+    /// The rows of some ids in all tenants, even if deleted. A lookup waits for the memory three times. So
+    /// several take each step together, and their waits overlap.
+    pub(crate) fn rows_of_ids(&self, ids: &mut dyn Iterator<Item = IdRef<'_>>) -> Bitmap {
+        let mut found = Bitmap::new(self.rows.len() as usize);
+        let hashes = &self.ids().hashes[..];
+        loop {
+            let hashed = Vec::from_iter(ids.take(IDS_TOGETHER).map(|id| (id, id.hash())));
+            if hashed.is_empty() {
+                return found;
+            }
+            let near = |hash| hashes.get(places(hash, hashes.len())..)?.first_chunk::<1>();
+            hashed.iter().filter_map(|(_, hash)| near(*hash)).for_each(|near| prefetch(near));
+            let listed = hashed.into_iter().map(|(id, hash)| (id, self.with_hash(hash, id)));
+            let listed = Vec::from_iter(listed.inspect(|(_, rows)| prefetch(rows)));
+            for (id, rows) in listed {
+                let own = rows.iter().filter(|row| id_is(&self.rows.ids, **row as usize, id));
+                own.for_each(|row| _ = found.insert(*row));
+            }
+        }
     }
 
     /// The rows whose ids have a hash. It may give none if the id with that hash is not among them.
@@ -295,9 +314,7 @@ impl SegmentFile {
     fn first_at_or_after(&self, hash: u64) -> usize {
         let hashes = &self.ids().hashes[..];
         let len = hashes.len();
-        let places = |apart: u64| {
-            usize::try_from((u128::from(apart) * len as u128) >> 64).expect("below the length")
-        };
+        let places = |apart| places(apart, len);
         let mut guess = places(hash);
         for _ in 0..2 {
             guess = match hashes.get(guess) {
@@ -318,6 +335,12 @@ impl SegmentFile {
         }
         low + hashes[low..high].partition_point(|found| *found < hash)
     }
+}
+
+/// About how many of `len` sorted hashes lie between two values that are so far apart.
+#[inline]
+fn places(apart: u64, len: usize) -> usize {
+    usize::try_from((u128::from(apart) * len as u128) >> 64).expect("below the length")
 }
 
 impl SealedView {

@@ -151,7 +151,7 @@ impl Bitmap {
         filled.map(|(at, run)| (at * RUN_WORDS, &run[..])).chain([(whole.len() * RUN_WORDS, rest)])
     }
 
-    /// How densely its rows are packed. The count is exact. In a large set the rest is from a sample.
+    /// How densely its rows are packed. The count is exact. Among many rows the rest is from a sample.
     pub fn density(&self) -> Density {
         let add = |mut all: Density, word: &u64| {
             let count = word.count_ones();
@@ -162,11 +162,15 @@ impl Bitmap {
             all
         };
         let step = self.words.len().div_ceil(SAMPLE_WORDS).max(1);
-        let sample = self.words.iter().step_by(step).fold(Density::default(), add);
-        if step == 1 {
-            return sample;
+        let few = if step == 1 { u64::MAX } else { (SAMPLE_WORDS / RUN_WORDS) as u64 };
+        let add_run = |all, (_, run): (usize, &[u64])| {
+            Some(run.iter().fold(all, add)).filter(|all| all.count <= few)
+        };
+        if let Some(exact) = Self::runs(&self.words).try_fold(Density::default(), add_run) {
+            return exact;
         }
-        let is_sparse = sample.count < (SAMPLE_WORDS / RUN_WORDS) as u64;
+        let sample = self.words.iter().step_by(step).fold(Density::default(), add);
+        let is_sparse = sample.count < few;
         let count = is_sparse.then(|| self.count_up_to(usize::MAX)).flatten();
         let count = count.unwrap_or_else(|| self.count()) as u64;
         let dense = (count * (sample.count - sample.alone)).checked_div(sample.count).unwrap_or(0);
@@ -329,6 +333,13 @@ mod tests {
         assert_eq!(density, Density { count: 98, blocks: 2, alone: 12 });
         assert_eq!(Density::strewn(98, 1_000), Density { count: 98, blocks: 0, alone: 98 });
         assert_eq!(Density::strewn(400, 1_000), Density { count: 400, blocks: 16, alone: 0 });
+    }
+
+    #[test]
+    fn few_rows_of_a_large_set_need_no_sample() {
+        let mut set = Bitmap::of_range(640_064..640_128, 1_000_000);
+        (0..1_000_000).step_by(100_000).for_each(|row| assert!(set.insert(row)));
+        assert_eq!(set.density(), Density { count: 74, blocks: 1, alone: 10 });
     }
 
     #[test]

@@ -23,11 +23,7 @@ pub(super) fn is_answered(file: &SegmentFile, test: &Test) -> bool {
 /// The rows for which a test of the id is true, if it is answered.
 pub(super) fn answer(file: &SegmentFile, test: &Test) -> Option<Bitmap> {
     let len = file.rows.len() as usize;
-    let rows_of = |ids: &mut dyn Iterator<Item = IdRef<'_>>| {
-        let mut rows = Bitmap::new(len);
-        ids.flat_map(|id| file.rows_of_id(id)).for_each(|row| _ = rows.insert(row));
-        Some(rows)
-    };
+    let rows_of = |ids: &mut dyn Iterator<Item = IdRef<'_>>| Some(file.rows_of_ids(ids));
     match (test, file.ascending_ids()) {
         _ if !is_answered(file, test) => None,
         (Test::IntRange { min, max }, Some(ids)) => {

@@ -188,6 +188,8 @@ fn check_counts(engine: &Engine, at: &str) {
     check("id not in [3, 150, 1050, 5050, 9999]", &|_, n| {
         ![3, 150, 1_050, 5_050].contains(&(n / 10))
     });
+    let many = Vec::from_iter((0..70).map(|at| at * 71));
+    check(&format!("id in {many:?}"), &|_, number| many.contains(&(number / 10)));
     check("id between 90 and 110", &|_, number| (90..=110).contains(&(number / 10)));
     check("id > 150", &|_, number| number / 10 > 150);
     check("word = 'word 77.1'", &|word, _| word == Some("word 77.1"));
