@@ -66,6 +66,27 @@ struct Books {
     spots: HashSet<u64>,
 }
 
+/// A search that may be audited.
+pub(crate) struct Offer<'a> {
+    pub(crate) query: &'a [u8],
+    /// The fingerprint of its filter, or 0.
+    pub(crate) filter: u64,
+    pub(crate) ladder: &'a Ladder,
+    pub(crate) cohort: Cohort,
+    pub(crate) need: Need,
+}
+
+impl Offer<'_> {
+    /// It is the same for a search that comes again, until an eighth to a quarter of its rows has come or
+    /// gone. If each write made it a new one, a few popular queries would keep the audits busy for ever.
+    fn hash(&self) -> u64 {
+        let passing = self.ladder.passing;
+        let ignored_bits = passing.checked_ilog2().unwrap_or(0).saturating_sub(2);
+        let about = passing >> ignored_bits << ignored_bits;
+        xxh3_64_with_seed(self.query, (about << 24 | number(self.ladder.group)) ^ self.filter)
+    }
+}
+
 impl Auditor {
     /// Smaller graphs that grow, and filters that fewer rows pass, are not worth a record.
     pub const ROWS_MIN: u32 = 1_024;
@@ -156,20 +177,13 @@ impl Auditor {
 
     /// Keeps a search for an audit, if that is needed or there is room in the sample.
     #[inline]
-    pub(crate) fn offer(
-        &self,
-        query: &[u8],
-        ladder: &Ladder,
-        cohort: Cohort,
-        need: Need,
-        asked: impl Fn() -> Asked,
-    ) {
+    pub(crate) fn offer(&self, offer: &Offer<'_>, asked: impl Fn() -> Asked) {
+        let &Offer { ladder, cohort, need, .. } = offer;
         if need > Need::Urgent && self.is_choosy[cohort.at()].load(Ordering::Relaxed) {
             return;
         }
         let group = ladder.group;
-        let seed = ladder.passing << 24 | number(group);
-        let hash = xxh3_64_with_seed(query, seed);
+        let hash = offer.hash();
         // The thread of the audits has a low priority, and a search must not wait for it.
         let Some(mut waiting) = self.waiting.try_lock() else { return };
         waiting.offer(hash, cohort, need, &asked);

@@ -185,6 +185,12 @@ impl CompiledFilter {
         is_same_besides && self.is_same(other)
     }
 
+    /// A hash of its text and its parameters, or 0 if its results are not cached.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let own = self.cached.as_ref().map_or(0, |(_, asked)| asked.fingerprint);
+        own ^ self.also.as_ref().map_or(0, |also| also.fingerprint().rotate_left(1))
+    }
+
     /// The keys that its rows can have, if it fixes them.
     pub fn keys(&self) -> Option<&[TenantKey]> {
         self.keys.as_deref()

@@ -72,7 +72,7 @@ impl FarAuditor {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Asked, Cohort, Setting};
+    use super::super::{Asked, Cohort, Offer, Setting};
     use super::*;
     use vicinal_planner::{EffortUnit, Ladder, Route};
 
@@ -86,7 +86,8 @@ mod tests {
         let ladder = Ladder::new(Route::Far, EffortUnit::Lists(64), 10, 4_096, 4_096);
         let cohort = Cohort::default();
         let asked = || Asked::new(&[], Setting { ladder, allowed: None, rows: 0 }, cohort);
-        far.auditor.offer(&[], &ladder, cohort, Need::Blind, asked);
+        let offer = Offer { query: &[], filter: 0, ladder: &ladder, cohort, need: Need::Blind };
+        far.auditor.offer(&offer, asked);
         let earns_pass = |_: &u32| {
             far.earn(bytes, 1 << 20);
             far.due().inspect(|need| far.spend(1 << 20, *need)).is_some()

@@ -1,4 +1,4 @@
-//! Callers whose queries share a class, and are not equally hard.
+//! Callers whose queries share a class and are not equally hard, and queries that come again.
 
 use super::*;
 use vicinal_planner::{EffortUnit, Rerun, Rivalry, Step};
@@ -47,4 +47,21 @@ fn a_caller_keeps_its_recall_beside_a_flood_of_easier_queries() {
     assert!(rungs[30..].iter().all(|both| *both == [Some(1), Some(3)]), "{rungs:?}");
     (2_000..2_300).for_each(|spot| _ = ask(&auditor, "other", spot, 1));
     assert_eq!(round(100, 1), [Some(1); 2], "its queries have become easy too");
+}
+
+#[test]
+fn a_search_that_comes_again_is_audited_only_after_many_changes() {
+    let auditor = Auditor::default();
+    let is_audited = |filter: u64, passing: u64| {
+        let ladder = Ladder::new(Route::Onward, EffortUnit::Candidates, 10, 80_000, passing);
+        let cohort = Cohort::default();
+        let offer =
+            Offer { query: b"popular", filter, ladder: &ladder, cohort, need: Need::Urgent };
+        auditor
+            .offer(&offer, || Asked::new(&[], Setting { ladder, allowed: None, rows: 0 }, cohort));
+        auditor.take().is_some()
+    };
+    let audited = (60_000..=80_000).rev().filter(|passing| is_audited(0, *passing));
+    assert_eq!(Vec::from_iter(audited), [80_000, 65_535]);
+    assert!(is_audited(7, 60_000), "another filter has other rows, even if equally many");
 }

@@ -73,6 +73,8 @@ pub struct FilterKey {
     filter: Arc<str>,
     /// Of that text, which may be long.
     hash: u64,
+    /// The same without the time.
+    pub(super) fingerprint: u64,
 }
 
 impl Hash for FilterKey {
@@ -85,10 +87,13 @@ impl FilterKey {
     /// The key of a filter evaluated at `now_micros`.
     pub fn new(schema_version: u32, filter: &RowFilter, now_micros: u64) -> Self {
         let mut text = filter.key();
+        let fingerprint = xxh3_64(text.as_bytes());
+        let mut hash = fingerprint;
         if filter.expression.uses_now() {
             text.push_str(&format!("\nnow() = {now_micros}"));
+            hash = xxh3_64(text.as_bytes());
         }
-        Self { schema_version, hash: xxh3_64(text.as_bytes()), filter: text.into() }
+        Self { schema_version, filter: text.into(), hash, fingerprint }
     }
 }
 

@@ -2,14 +2,14 @@
 
 use super::{Question, SegmentPlan};
 use crate::auditor::{
-    Asked, Auditor, Cohort, Find, Served, Setting, run_once, standing_of, walk_of,
+    Asked, Auditor, Find, Offer, Served, Setting, run_once, standing_of, walk_of,
 };
 use crate::scratches::Buffers;
 use crate::sealed::SealedView;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use vicinal_index::{Attempt, Gauge, Neighbor, Scratch, SearchError, Vicinity, Work};
-use vicinal_planner::{Climb, Climber, Grounds, Need, Recall, Rivalry, Step};
+use vicinal_planner::{Climb, Climber, Grounds, Ladder, Need, Recall, Rivalry, Step};
 use vicinal_types::Bitmap;
 
 /// How a climb has ended, for EXPLAIN.
@@ -39,19 +39,25 @@ impl Climbing<'_> {
         climber: &Climber<'_>,
         step: Step,
         rivalry: Rivalry,
-        cohort: Cohort,
+        question: &Question,
     ) {
         let ladder = climb.ladder;
-        self.auditor.offer(self.query, &ladder, cohort, climber.need, || {
+        self.auditor.offer(&question.offer(self.query, &ladder, climber.need), || {
             let setting = Setting { ladder, allowed: self.allowed.cloned(), rows: self.rows };
             let served = Served::new(climb, climber, step);
             let vicinity = self.vicinity.map(|vicinity| Box::new(vicinity.kept()));
-            Asked { rivalry, served, vicinity, ..Asked::new(self.query, setting, cohort) }
+            Asked { rivalry, served, vicinity, ..Asked::new(self.query, setting, question.cohort) }
         });
     }
 }
 
 impl Question {
+    /// One of its queries, as an auditor sees it.
+    pub(super) fn offer<'a>(&self, query: &'a [u8], ladder: &'a Ladder, need: Need) -> Offer<'a> {
+        let filter = self.filter.as_ref().map_or(0, |filter| filter.fingerprint());
+        Offer { query, filter, ladder, cohort: self.cohort, need }
+    }
+
     /// Climbs, and notes the recall for the report. Without rows, the segment must be scanned.
     pub(super) fn climb(
         &self,
@@ -75,7 +81,7 @@ impl Question {
                 return Ok(Attempt { work, ..attempt });
             }
             if attempt.neighbors.is_some() {
-                climbing.offer(&climb, &climber, step, rivalry, self.cohort);
+                climbing.offer(&climb, &climber, step, rivalry, self);
             }
             match (step, attempt.neighbors) {
                 (Step::End(recall), Some(rows)) => {
@@ -116,7 +122,7 @@ impl Question {
         let allowed = part.passing.rows.as_ref();
         let climbing =
             Climbing { query, auditor, gauge, rows: rows.vectors.len(), allowed, vicinity: None };
-        climbing.offer(&climb, &climber, step, Rivalry::NONE, self.cohort);
+        climbing.offer(&climb, &climber, step, Rivalry::NONE, self);
         self.shortfall.climbed(part.passing.count, recall);
         true
     }

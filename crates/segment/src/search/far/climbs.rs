@@ -115,7 +115,7 @@ impl<'a> FarSearch<'a> {
             None => HOPELESS,
         };
         self.question.shortfall.climbed_far(ladder.passing, recall, ending);
-        lead.keeper.auditor.offer(query, &ladder, cohort, climber.need, || {
+        lead.keeper.auditor.offer(&self.question.offer(query, &ladder, climber.need), || {
             let setting = Setting { ladder, allowed: None, rows: 0 };
             Asked { members: lead.members.clone(), served, ..Asked::new(query, setting, cohort) }
         });
