@@ -17,6 +17,9 @@ use vicinal_types::{Clock as _, SystemClock};
 /// Changes gather for so long, so that a busy table costs Postgres few statements.
 const ROUND: Duration = Duration::from_millis(50);
 
+/// The longest pause of a sync that only waits for its stream to reach the goal, and then ends.
+const LAST_PAUSE: Duration = Duration::from_millis(2);
+
 /// The pause between two peeks at a slot that has caught up.
 const POLL: Duration = Duration::from_millis(250);
 
@@ -121,9 +124,15 @@ impl<'a> Following<'a> {
             while self.compare().await? && SystemClock.now() < end {}
             // Even a sleep of no time waits for the timer's next tick.
             if let Some(rest) = end.checked_duration_since(SystemClock.now()) {
-                tokio::time::sleep(rest).await;
+                let is_hurried = feed.is_streamed() && self.is_about_to_end();
+                tokio::time::sleep(if is_hurried { rest.min(LAST_PAUSE) } else { rest }).await;
             }
         }
+    }
+
+    fn is_about_to_end(&self) -> bool {
+        let waits_for_model = self.goal.as_ref().is_some_and(|goal| goal.written_us.is_some());
+        self.job.aim != Aim::Follow && self.job.saved.comparison.is_none() && !waits_for_model
     }
 
     async fn take_changes(&mut self, feed: &mut Feed) -> Result<(), End> {
