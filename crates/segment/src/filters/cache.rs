@@ -220,6 +220,7 @@ mod tests {
         let cache = FilterCache::new(0);
         let is_repeated = |number: u64| {
             cache.is_repeated(&FilterKey {
+                fingerprint: 0,
                 schema_version: 1,
                 filter: "".into(),
                 hash: number << 32,
@@ -232,7 +233,8 @@ mod tests {
     #[test]
     fn who_waits_for_another_that_stops_goes_on_by_himself() {
         let cache = FilterCache::new(limits::FILTER_BYTES_MAX as u64);
-        let asked = FilterKey { schema_version: 1, filter: "a = 1".into(), hash: 1 };
+        let asked =
+            FilterKey { schema_version: 1, filter: "a = 1".into(), hash: 1, fingerprint: 1 };
         let (part, is_there) =
             (Part::Sealed(ShardId::default(), SegmentId(1)), AtomicBool::new(false));
         let get = |cancel: &Cancel, evaluate: &dyn Fn() -> Result<Bitmap, EvaluateError>| {
