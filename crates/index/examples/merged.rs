@@ -10,26 +10,16 @@
 
 #![expect(clippy::print_stdout, reason = "the table is for whoever runs it")]
 
-use std::error::Error;
+mod sets;
+
+use sets::{Data, QUERIES, Result};
 use vicinal_index::{
     Former, GrowingRecords, Index, IndexParams, Known, Neighbor, Progress, Scratch, Search, Vectors,
 };
-use vicinal_types::{
-    Cancel, Clock as _, ElementType, GraphParams, Metric, SystemClock, VectorType,
-};
-
-type Result<T> = std::result::Result<T, Box<dyn Error>>;
+use vicinal_types::{Cancel, Clock as _, GraphParams, SystemClock};
 
 const PARAMS: GraphParams = GraphParams::inlined(16, 128, 3);
-const QUERIES: usize = 500;
 const EFFORTS: [usize; 4] = [16, 24, 48, 96];
-
-struct Data {
-    rows: Vectors,
-    queries: Vectors,
-    truth: Vec<Vec<Neighbor>>,
-    pool: rayon::ThreadPool,
-}
 
 fn main() -> Result<()> {
     let mut args = std::env::args().skip(1);
@@ -54,7 +44,7 @@ fn main() -> Result<()> {
     let formers = vec![Former::of(&whole, &even, 0).ok_or("no graph")?];
     left.build("half of the rows, of the whole", &left.rows, Known::Formers(formers))?;
 
-    let growing = GrowingRecords::new(PARAMS, &part(&data.rows, 0, rows.min(4_096))?, rows)?;
+    let growing = GrowingRecords::new(PARAMS, &data.rows.some(0..rows.min(4_096)), rows)?;
     let started = SystemClock.now();
     for _ in 0..rows {
         growing.insert_next(|row| data.rows.row(row))?;
@@ -71,43 +61,11 @@ fn main() -> Result<()> {
 }
 
 impl Data {
-    fn read(path: &str, rows: usize) -> Result<Self> {
-        let file = std::fs::read(path)?;
-        let header = 10 + usize::from(u16::from_le_bytes([file[8], file[9]]));
-        let (text, values) = (String::from_utf8_lossy(&file[..header]), &file[header..]);
-        let shape = text.split("'shape': (").nth(1).ok_or("no shape")?;
-        let dim: u32 = shape.split([',', ')']).nth(1).ok_or("no dimension")?.trim().parse()?;
-        let (kind, bytes) = if text.contains("'|u1'") {
-            let kind = VectorType::new(dim, ElementType::F32, Metric::L2)?;
-            let values = &values[..(rows + QUERIES) * kind.dim()];
-            (kind, values.iter().flat_map(|value| f32::from(*value).to_le_bytes()).collect())
-        } else {
-            let kind = VectorType::new(dim, ElementType::F16, Metric::Cosine)?;
-            (kind, values[..(rows + QUERIES) * kind.row_bytes()].to_vec())
-        };
-        let all = Vectors::new(kind, bytes.into())?;
-        let (rows, end) = (u32::try_from(rows)?, all.len());
-        Self::new(part(&all, 0, rows)?, part(&all, rows, end)?)
-    }
-
     /// This data with every second row removed.
     fn without_odd(&self) -> Result<Self> {
         let rows = (0..self.rows.len()).step_by(2);
         let bytes: Vec<u8> = rows.flat_map(|row| self.rows.row(row).to_vec()).collect();
         Self::new(Vectors::new(self.rows.vector_type(), bytes.into())?, self.queries.clone())
-    }
-
-    fn new(rows: Vectors, queries: Vectors) -> Result<Self> {
-        let pool = rayon::ThreadPoolBuilder::new().build()?;
-        let (progress, never) = (Progress::default(), Cancel::never());
-        let exact = Index::build(&IndexParams::Flat, &rows, &pool, &progress, &never)?;
-        let (mut scratch, search) = (Scratch::default(), Search::new(10, 10));
-        let truth = (0..queries.len()).map(|query| {
-            let query = queries.row(query);
-            Ok(exact.search(&rows, query, &search, &mut scratch, &never)?.neighbors)
-        });
-        let truth = truth.collect::<Result<_>>()?;
-        Ok(Self { rows, queries, truth, pool })
     }
 
     fn build(&self, name: &str, rows: &Vectors, known: Known<'_>) -> Result<Index> {
@@ -128,7 +86,7 @@ impl Data {
     /// Builds a graph over the rows between each two of `ends`, then one of all of them.
     fn merge(&self, name: &str, ends: &[u32]) -> Result<()> {
         let parts = ends.windows(2).map(|ends| {
-            let rows = part(&self.rows, ends[0], ends[1])?;
+            let rows = self.rows.some(ends[0]..ends[1]);
             let kept: Vec<u32> = (0..rows.len()).collect();
             Ok((self.build(name, &rows, Known::Nothing)?, kept, ends[0]))
         });
@@ -159,11 +117,4 @@ impl Data {
         println!();
         Ok(())
     }
-}
-
-/// The rows from `first` to `end`.
-fn part(rows: &Vectors, first: u32, end: u32) -> Result<Vectors> {
-    let bytes = rows.vector_type().row_bytes();
-    let bytes = rows.bytes().slice(first as usize * bytes..end as usize * bytes);
-    Ok(Vectors::new(rows.vector_type(), bytes)?)
 }
