@@ -198,12 +198,20 @@ fn a_bound_comes_only_from_like_queries_and_outlasts_a_restart_and_a_merge() {
     teach(&engine);
     check(&engine, "taught", question);
     delete(&engine, &Vec::from_iter((0..ROWS).step_by(9))).unwrap();
+    let five =
+        || Search::new(VectorInput::Floats((ROWS - 5..ROWS).flat_map(document).collect()), 10);
+    // Teaching ends when nine in ten questions have a bound, and these may be among the others.
+    let mut first = ROWS;
+    until("the five have a bound", || {
+        first += 50;
+        learned_share(&engine, first) > 0.99
+            && search(&engine, five()).report.recall.unwrap().at_least > 0.0
+    });
     engine.compact("", NAME, &vicinal_types::Cancel::never()).unwrap();
     engine.close();
     drop(engine);
     let engine = open(&disk).unwrap();
-    let queries = VectorInput::Floats((ROWS - 5..ROWS).flat_map(document).collect());
-    let recall = search(&engine, Search::new(queries, 10)).report.recall.unwrap();
+    let recall = search(&engine, five()).report.recall.unwrap();
     assert!(
         recall.at_least > 0.0 && recall.grounds < Grounds::Codes,
         "five queries teach nothing: {recall:?}"
