@@ -23,7 +23,8 @@ pub(super) fn lines(folder: &Path) -> Vec<String> {
         let values = fields.iter().filter_map(|name| line.get(name)).map(Value::to_string);
         values.collect::<Vec<_>>().join(" ").replace('"', "")
     };
-    text.lines().map(short).collect()
+    // A last line without its end is being written.
+    text.split_inclusive('\n').filter(|line| line.ends_with('\n')).map(short).collect()
 }
 
 #[tokio::test]
