@@ -61,10 +61,12 @@ class Run:
         self.own: dict[str, tuple[float, float]] = {}
 
     def load(self) -> None:
-        head(f"{self.name}: the load", "program", "s until indexed", "CPU s until merged")
+        titles = ["s until indexed", "CPU s until merged", "resident MB", "at the peak"]
+        head(f"{self.name}: the load", "program", *titles)
         for server, name in zip(self.servers, ["VICINAL", "OLD"], strict=False):
             say(f"loading {self.name} into {name}")
-            row(name, *(f"{seconds:.0f}" for seconds in server.load(server.import_words("sealed"))))
+            times = [f"{seconds:.1f}" for seconds in server.load(server.import_words("sealed"))]
+            row(name, *times, *(f"{server.megabytes(of):,.0f}" for of in ("VmRSS", "VmHWM")))
 
     def plain(self) -> None:
         """Without filters, in turn with the other program."""

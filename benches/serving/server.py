@@ -88,6 +88,11 @@ class Server:
     def cpu_us(self) -> int:
         return int(self.run(self.program, "stats")["cpu_us"])
 
+    def megabytes(self, field: str) -> float:
+        """Returns a field of the process's status."""
+        status = Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(status.split(f"{field}:")[1].split()[0]) * 1024 / 1e6
+
     def start_writing(self) -> "subprocess.Popen[bytes]":
         """Writes the growing rows at 1,000 a second, in batches of 100."""
         words = [*self.import_words("growing"), "--rate", "1000", "--batch-rows", "100"]

@@ -146,6 +146,8 @@ pub struct BackgroundOptions {
 
 /// The workers of a node, and the parts of the node that they need.
 pub struct Background {
+    /// Whether the workers have threads.
+    pub(crate) threads: Threads,
     flushers: Workers,
     builders: Workers,
     side_builders: Workers,
@@ -200,6 +202,7 @@ impl Background {
         let start = |name, nice, threads| start_with(name, nice, threads, options.jobs_waiting_max);
         let carriers = start_with("transfer", 0, transfers::THREADS, transfers::JOBS_MAX)?;
         Ok(Self {
+            threads: options.threads,
             flushers: start("flush", 0, options.flush_workers)?,
             builders: start("build", 0, options.build_workers)?,
             side_builders: start("beside", 0, SIDE_BUILDS)?,

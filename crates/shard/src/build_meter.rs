@@ -91,7 +91,8 @@ impl Drop for Metering<'_> {
     }
 }
 
-fn thread_micros() -> u64 {
+/// The CPU time of the calling thread.
+pub(crate) fn thread_micros() -> u64 {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     u64::try_from(time.tv_sec * 1_000_000 + time.tv_nsec / 1_000).unwrap_or(0)
 }

@@ -19,6 +19,8 @@ pub struct Cancel {
     whole: Option<Arc<Self>>,
     /// The tokens of all callers, if several wait for this work.
     waiting: Option<Arc<[Self]>>,
+    /// See [`pausing_by`](Self::pausing_by).
+    pause: Option<fn() -> bool>,
 }
 
 /// Why work stopped before it was done.
@@ -35,7 +37,7 @@ pub enum Stopped {
 impl Cancel {
     /// Work that must be done by `deadline`, if there is one.
     pub fn new(clock: Arc<dyn Clock>, deadline: Option<Instant>) -> Self {
-        Self { clock, deadline, cancelled: Arc::default(), whole: None, waiting: None }
+        Self { clock, deadline, cancelled: Arc::default(), whole: None, waiting: None, pause: None }
     }
 
     /// A token for work that is never interrupted.
@@ -54,6 +56,12 @@ impl Cancel {
     #[must_use]
     pub fn within(self, whole: &Self) -> Self {
         Self { whole: Some(Arc::new(whole.clone())), ..self }
+    }
+
+    /// The same token, whose checks call `pause` until it returns false or the work must stop.
+    #[must_use]
+    pub fn pausing_by(self, pause: fn() -> bool) -> Self {
+        Self { pause: Some(pause), ..self }
     }
 
     /// A token for work that several callers wait for. It stops once all of them have stopped.
@@ -86,6 +94,15 @@ impl Cancel {
     /// # Errors
     /// [`Stopped`] once the flag is set or the deadline has passed.
     pub fn check(&self) -> Result<(), Stopped> {
+        loop {
+            self.check_at_once()?;
+            if !self.pause.is_some_and(|pause| pause()) {
+                return Ok(());
+            }
+        }
+    }
+
+    fn check_at_once(&self) -> Result<(), Stopped> {
         if self.cancelled.load(Ordering::Relaxed) {
             return Err(Stopped::Cancelled);
         }
@@ -122,7 +139,7 @@ impl fmt::Debug for Cancel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Cancel")
             .field("deadline", &self.deadline)
-            .field("stopped", &self.check().err())
+            .field("stopped", &self.check_at_once().err())
             .finish_non_exhaustive()
     }
 }

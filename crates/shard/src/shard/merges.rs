@@ -23,10 +23,12 @@
 //! segments to the store and back: see `moves` and `packs`. And they give large tenants
 //! segments of their own: see `tenants`.
 
+mod allowance;
 mod cost;
 mod deletions;
 mod ended;
 mod install;
+mod limits;
 mod loads;
 mod moves;
 mod output;
@@ -43,6 +45,7 @@ use super::files::Files;
 use super::indexes::Indexes;
 use super::write::SealedState;
 use crate::background::{Background, WorkShare};
+use allowance::paced;
 use deletions::Deletions;
 use output::Input;
 use parking_lot::Mutex;
@@ -87,6 +90,7 @@ struct Queue {
     proposing: proposals::Proposing,
     moving: moves::Moving,
     priorities: Priorities,
+    experience: limits::Experience,
 }
 
 #[derive(Debug)]
@@ -103,6 +107,7 @@ struct Planned {
     cancel: Cancel,
     /// Its progress, if the log has decided it.
     logged: Option<steps::Logged>,
+    paced: Option<limits::Paced>,
 }
 
 /// A rule of the planner that picks segments to merge.
@@ -141,6 +146,7 @@ impl Merges {
             return false;
         };
         self.note_deletions();
+        self.set_limits(writes);
         if !self.may_plan() || writes != Writes::Quiet && self.base.is_held_back() {
             return false;
         }
@@ -424,6 +430,7 @@ impl Merges {
             rows: 0,
             cancel: cancel_it,
             logged: None,
+            paced: None,
         };
         let mut queue = self.queue.lock();
         // Another thread may have planned with the same segments.
@@ -542,6 +549,7 @@ impl Merges {
             if is_far && rows > 0 {
                 return self.write_far(&inputs, cancel, &mut files).map(Some);
             }
+            let cancel = &paced(cancel);
             let mut output = self.write_merged_rows(&inputs, None, cancel, &mut files)?;
             if let Some(output) = &mut output {
                 self.index_output(&inputs, output, cancel, pool, &mut files)?;

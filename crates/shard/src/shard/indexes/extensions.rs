@@ -9,7 +9,7 @@ use std::sync::Arc;
 use vicinal_index::Scratch;
 use vicinal_planner::{GROWING_GRAPH_ROWS_MIN, INTERIM_ROWS_MIN};
 use vicinal_segment::{BuiltIndex, GrowingGraph, MemoryView, SealedView, SegmentView, View};
-use vicinal_types::{ColumnId, Result, SegmentId};
+use vicinal_types::{Cancel, ColumnId, Result, SegmentId};
 
 /// A merge links at most so many rows again. A segment with more is sealed instead.
 const RELINKED_ROWS_MAX: u64 = 2 * INTERIM_ROWS_MIN;
@@ -51,7 +51,12 @@ impl Indexes {
     }
 
     /// Links the rows that extend the graphs of a merge's inputs to the graphs of its output.
-    pub(crate) fn relink(&self, inputs: &[SegmentId], heirs: &[&BuiltIndex]) -> Relinked {
+    pub(crate) fn relink(
+        &self,
+        inputs: &[SegmentId],
+        heirs: &[&BuiltIndex],
+        cancel: &Cancel,
+    ) -> Relinked {
         let view = self.base.view();
         let replaced = sealed(&view).filter(|of| inputs.contains(&of.file.id));
         let replaced = Vec::from_iter(replaced.flat_map(|of| &of.indexes));
@@ -66,9 +71,9 @@ impl Indexes {
                 let suits =
                     |heir: &&&BuiltIndex| heir.column == former.column && heir.is_extensible();
                 let Some(heir) = heirs.iter().find(suits) else { continue };
-                match self.link_again(memory, former, heir) {
+                match self.link_again(memory, former, heir, cancel) {
                     Ok(graph) => relinked.0.push((memory.id, Arc::new(graph))),
-                    Err(_) if self.base.cancel.check().is_err() => return relinked,
+                    Err(_) if cancel.check().is_err() => return relinked,
                     Err(error) => {
                         tracing::warn!(group = %self.base.group, "rows in memory lose their graph: {error}");
                     }
@@ -83,6 +88,7 @@ impl Indexes {
         memory: &MemoryView,
         former: &GrowingGraph,
         heir: &BuiltIndex,
+        cancel: &Cancel,
     ) -> Result<GrowingGraph> {
         let graph = heir.extension(memory, former.capacity(), &former.auditor().ledger())?;
         let mut scratch = Scratch::default();
@@ -93,8 +99,8 @@ impl Indexes {
                 break;
             };
             for _ in 0..graph.missing(now) {
-                self.base.cancel.check()?;
-                graph.audit_next(now, &mut scratch, &self.base.cancel)?;
+                cancel.check()?;
+                graph.audit_next(now, &mut scratch, cancel)?;
                 graph.insert_next(now)?;
             }
         }

@@ -1,6 +1,7 @@
 //! Replaces the inputs of a merge with the merged segment.
 
 use super::Merges;
+use super::allowance::paced;
 use super::output::{Input, Output};
 use super::priorities::Lag;
 use crate::shard::files::Addition;
@@ -57,7 +58,10 @@ impl Merges {
         let heir = output.as_ref().map(|output| output.sealed.id);
         let replaced = self.show_merge(inputs, output, &relinked);
         let gone = Vec::from_iter(replaced.iter().map(|of| of.view.file.id));
-        self.queue.lock().priorities.note_end(&gone, heir, lag);
+        let mut queue = self.queue.lock();
+        queue.priorities.note_end(&gone, heir, lag);
+        queue.note_cost(&Vec::from_iter(inputs.iter().map(Input::id)));
+        drop(queue);
         if let Some((far, tiers)) = far.zip(self.base.tiers()) {
             tiers.note_merged(self.base.collection, &far.pack);
         }
@@ -76,7 +80,7 @@ impl Merges {
     fn relink(&self, inputs: &[Input], output: Option<&Output>) -> Relinked {
         let replaced = Vec::from_iter(inputs.iter().filter(|of| of.is_replaced()).map(Input::id));
         let heirs = output.iter().flat_map(|output| &output.indexes).map(|(_, heir)| &**heir);
-        self.indexes.relink(&replaced, &Vec::from_iter(heirs))
+        self.indexes.relink(&replaced, &Vec::from_iter(heirs), &paced(&self.base.cancel))
     }
 
     fn write_carried(

@@ -123,6 +123,9 @@ impl Merges {
         let priority = self.queue.lock().priorities.note_start(inputs).max(least);
         let own = pools.merge_at(priority);
         let own = own.inspect_err(|error| tracing::warn!("a merge runs slowly: {error}"));
+        let may_pause = !is_awaited && priority != MergePriority::Lowest;
+        let pausing = own.as_deref().ok().filter(|_| may_pause);
+        let _membership = pausing.and_then(|pool| self.join_allowance(inputs, pool));
         merge(own.as_deref().unwrap_or(pools.merge()))
     }
 

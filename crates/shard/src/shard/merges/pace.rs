@@ -48,11 +48,16 @@ impl Pace {
         self.began = Some(look);
     }
 
-    /// The lowest priority at which a merge keeps up beside busy searches.
-    pub(super) fn priority(&self) -> MergePriority {
+    /// Rows a second.
+    pub(super) fn rate(&self) -> f64 {
         let mut rates = self.rates;
         rates.sort_unstable_by(f64::total_cmp);
-        match rates[SPANS / 2] {
+        rates[SPANS / 2]
+    }
+
+    /// The lowest priority at which a merge keeps up beside busy searches.
+    pub(super) fn priority(&self) -> MergePriority {
+        match self.rate() {
             ..RAISED_FROM => MergePriority::Lowest,
             ..HIGHEST_FROM => MergePriority::Raised,
             _ => MergePriority::Highest,

@@ -3,7 +3,7 @@
 //! At the lowest priority, a merge gets only the time that searches leave. If rows are replaced
 //! faster than that, dead rows and small segments pile up, and searches lose more than the merge would
 //! take. So each merge hands a priority to its output, by the share of its rows that were deleted while
-//! it ran. The system's scheduler then spreads the work evenly, and idle cores are still used.
+//! it ran. A priority is what a merge gets at least. What it takes at most is in `limits`.
 //!
 //! A thread cannot raise its priority, and cores that were idle for the last merge may be busy for the
 //! next. So the [`Pace`] of deletes gives each merge a least priority, also the first one.
@@ -74,6 +74,11 @@ impl Priorities {
             self.raised.extend(inputs.iter().map(|input| (*input, priority)));
         }
         priority
+    }
+
+    /// The rows that are deleted each second, if that rate raises the priority.
+    pub(super) fn steady_rate(&self) -> Option<f64> {
+        (self.pace.priority() != MergePriority::Lowest).then(|| self.pace.rate())
     }
 
     /// Notes that a merge of these segments was stopped, because it was too slow.

@@ -7,6 +7,7 @@
 //! A far step waits for its pack instead, which the leader uploads. A new leader begins that again.
 
 use super::Merges;
+use super::allowance::paced;
 use super::output::{Input, Output};
 use super::tenants::Sources;
 use super::{Deletions, Planned, Queue, names};
@@ -114,7 +115,8 @@ fn plan(step: MergeStep, cancel: &Cancel) -> Planned {
     };
     let merge = Merge { segments: step.inputs.clone(), reason, tenant: step.tenant.clone() };
     let (is_far, logged) = (step.is_far, Some(Logged { step, stage: Stage::Waiting }));
-    Planned { merge, is_far, is_running: false, rows: 0, bytes: 0, cancel: cancel.part(), logged }
+    let cancel = cancel.part();
+    Planned { merge, is_far, is_running: false, rows: 0, bytes: 0, cancel, logged, paced: None }
 }
 
 impl Merges {
@@ -315,8 +317,8 @@ impl Merges {
                 let output = this.write_packed(&inputs, (step.output, pack), files)?;
                 return this.finish_step(step, &inputs, Some(output), started, files);
             }
-            let write =
-                || this.write_merged_rows(&inputs, Some(step.output), &this.base.cancel, files);
+            let cancel = paced(&this.base.cancel);
+            let write = || this.write_merged_rows(&inputs, Some(step.output), &cancel, files);
             let Some(output) = rayon::ThreadPool::install(pool, write)? else {
                 this.finish_step(step, &inputs, None, started, files)?;
                 return Ok(());
@@ -388,8 +390,8 @@ impl Merges {
             files.extend(paths);
             match indexes {
                 IndexSource::Built => {
-                    let build =
-                        || this.index_output(inputs, &mut output, &this.base.cancel, pool, files);
+                    let cancel = paced(&this.base.cancel);
+                    let build = || this.index_output(inputs, &mut output, &cancel, pool, files);
                     rayon::ThreadPool::install(pool, build)?;
                 }
                 IndexSource::Taken(Taken { choices, indexes }) => {
