@@ -288,6 +288,11 @@ const INDEXES_AND_MERGES: &[Metric] = &[
         "Merges whose output did not have the rows of their input.",
     ),
     histogram("vicinal_compaction_seconds", "", "Seconds of merges."),
+    counter(
+        "vicinal_compaction_paused_microseconds_total",
+        "",
+        "Time for which the threads of merges have paused, to leave the cores to searches.",
+    ),
     counter("vicinal_compaction_read_bytes_total", "", "Bytes that merges read."),
     counter("vicinal_compaction_written_bytes_total", "", "Bytes that merges wrote."),
 ];

@@ -129,6 +129,8 @@ impl Member {
         let left = account.pause_from(now);
         if !left.is_zero() {
             self.allowance.lifted.wait_for(&mut account, left.min(SLICE));
+            let paused = u64::try_from((SystemClock.now() - now).as_micros()).unwrap_or(u64::MAX);
+            metrics::counter!("vicinal_compaction_paused_microseconds_total").increment(paused);
         }
         let goes_on = left > SLICE;
         if !goes_on {
