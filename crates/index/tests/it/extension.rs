@@ -36,6 +36,8 @@ struct Masks<'a> {
 struct Outcome {
     recall: f64,
     estimates: u64,
+    /// The queries whose walk through the extension has given up. They scan it.
+    given_up: u32,
 }
 
 static ALL: LazyLock<Vectors> = LazyLock::new(|| {
@@ -129,7 +131,9 @@ impl Pair {
                 self.in_extension(query, search, Some(&vicinity.kept())),
                 "as audited"
             );
-            let fresh = then.neighbors.expect("an onward walk always answers");
+            outcome.given_up += u32::from(then.neighbors.is_none());
+            let scanned = || exact(&self.fresh, query, 10, masks.fresh);
+            let fresh = then.neighbors.unwrap_or_else(scanned);
             assert!(fresh.iter().all(|near| masks.fresh.is_none_or(|all| all.contains(near.row))));
             let found = [first.neighbors.expect("enough rows"), fresh].concat();
             let truth = [
@@ -139,6 +143,7 @@ impl Pair {
             outcome.recall += share_found(&found, truth.concat()) / f64::from(queries.len());
             outcome.estimates += first.work.estimates + then.work.estimates;
         }
+        assert!(outcome.given_up <= queries.len() / 50, "{outcome:?}");
         outcome
     }
 
@@ -202,10 +207,12 @@ fn without_a_vicinity_it_finds_its_own_nearest_in_every_metric() {
         for (k, allowed) in [(10, None), (100, None), (10, Some(&strewn(1_500, 30)))] {
             let of = |at| {
                 let search = Search { allowed, ..Search::new(k, 128) };
-                let found = pair.in_extension(all.row(at), search, None).neighbors.unwrap();
-                recall(&found, &exact(&pair.fresh, all.row(at), k, allowed), allowed)
+                let found = pair.in_extension(all.row(at), search, None).neighbors?;
+                Some(recall(&found, &exact(&pair.fresh, all.row(at), k, allowed), allowed))
             };
-            let mean = (3_500..3_550).map(of).sum::<f64>() / 50.0;
+            let recalls = Vec::from_iter((3_500..3_550).filter_map(of));
+            assert!(recalls.len() >= 49, "{metric}, {k}: {} have answered", recalls.len());
+            let mean = recalls.iter().sum::<f64>() / recalls.len() as f64;
             assert!(mean >= 0.97, "{metric}, {k} of {:?}: {mean}", allowed.map(Bitmap::count));
         }
     }
@@ -283,4 +290,58 @@ fn after_fifteen_merges_queries_unlike_the_rows_need_hardly_more_than_in_a_new_g
     let wider = (BEAM..).step_by(2).map(|beam| at_rest(&index, &rows, &foreign, beam));
     let merged = wider.take(BEAM).find(|merged| merged.recall >= anew.recall).unwrap();
     assert!(100 * merged.estimates <= 115 * anew.estimates, "{merged:?}, {anew:?}");
+}
+
+/// Ordinary rows of many dimensions. After them come further ones, and then clusters of near copies.
+fn with_near_copies(noise: f32) -> Pair {
+    const WIDE: usize = 256;
+    let values = clustered(5_500, WIDE, 20, 11);
+    let mut random = Random(12);
+    let mut blurred = |value: &f32| value + noise * (random.below(2_001) as f32 / 1e3 - 1.0);
+    let originals = (0..COPIES as usize).flat_map(|copy| &values[copy % 3 * WIDE..][..WIDE]);
+    let copies = Vec::from_iter(originals.map(&mut blurred));
+    let all = store(l2(u32::try_from(WIDE).expect("few")), &[values, copies].concat());
+    let rows = all.some(0..5_000);
+    Pair::new(build_as(COMPACT, &rows, 2), rows, all.some(5_000..all.len()))
+}
+
+const COPIES: u32 = 900;
+
+/// The share of the near copies that a search for their own vector misses, unless it gives up.
+fn missed_copies(pair: &Pair, search: impl Fn(&[u8]) -> Attempt) -> f64 {
+    let copies = pair.fresh.len() - COPIES..pair.fresh.len();
+    let answers = copies.filter_map(|row| search(pair.fresh.row(row)).neighbors);
+    answers.filter(|found| found[0].key > 0.0).count() as f64 / f64::from(COPIES)
+}
+
+#[test]
+fn a_walk_among_near_copies_finds_them_or_gives_up() {
+    for noise in [0.003, 0.03, 0.3, 0.7, 1.0, 1.4] {
+        let pair = with_near_copies(noise);
+        let search = |query: &[u8]| {
+            let (_, vicinity) = pair.in_base(query, None, Guide::Walk(AT_ONCE));
+            pair.in_extension(query, Search::new(10, 12), Some(&vicinity))
+        };
+        let missed = missed_copies(&pair, search);
+        assert!(missed <= 0.01, "{missed} with noise {noise}");
+        // Three in twenty of the other rows lie in the topics of the copies.
+        let given_up = (0..500).filter(|row| search(pair.fresh.row(*row)).neighbors.is_none());
+        assert_eq!(given_up.filter(|row| row % 20 >= 3).count(), 0, "with noise {noise}");
+    }
+}
+
+#[test]
+fn near_copies_are_found_after_their_merge_as_in_a_new_graph() {
+    for noise in [0.003, 0.03, 0.3, 0.7, 1.0, 1.4] {
+        let pair = with_near_copies(noise);
+        let (merged, rows) = pair.merged(&Vec::from_iter(0..pair.rows.len()));
+        let missed = [merged, build_as(COMPACT, &rows, 2)].map(|index| {
+            missed_copies(&pair, |query| {
+                let (search, guide) = (Search::new(10, BEAM), Guide::Walk(AT_ONCE));
+                let scratch = &mut Scratch::default();
+                index.attempt(&rows, query, &search, guide, scratch, &Cancel::never()).unwrap()
+            })
+        });
+        assert!(missed[0] <= missed[1] + 0.02, "{missed:?} with noise {noise}");
+    }
 }

@@ -5,7 +5,8 @@
 //! the lists of that walk's [`Vicinity`], and expands only fresh rows that are within the same beam. Fresh
 //! rows have the base's kind of codes, so the query is prepared once.
 //!
-//! A search without a vicinity walks the base only to find entries, and then has a beam of its own.
+//! A search without a vicinity walks the base only to find entries, and then has a beam of its own. One that
+//! ends among rows which the codes blur gives up.
 //!
 //! The caller stores the rows and the base. A row's number is also its vertex's number. One thread inserts
 //! at a time, and searches never wait.
@@ -22,10 +23,11 @@ use super::body::Body;
 use super::chains::Chains;
 use super::growing::GrowingRows;
 use super::packed::Views;
-use super::probes::Probes;
+use super::probes::{KNOWN, Probes, WANTED};
 use super::records::{LANES, degree};
 use super::shared::{Shape, Shared, first_bits};
 use super::walk::{Contiguous, ExtensionSteps, GraphId, GraphScratch, Reach, Vicinity, Walk};
+use crate::neighbors::Ranked;
 use crate::pools::Memory;
 use crate::words::zeroed;
 use crate::{Attempt, IndexError, Judge, Search, Vectors, Work};
@@ -43,6 +45,10 @@ const LANDMARKS: u32 = 16;
 
 /// The least effort of a walk over the base that only looks for entries.
 const ENTERING_EFFORT_MIN: usize = 24;
+
+/// A walk gives up if first codes err by so many times the gap between its tenth row and its fortieth.
+/// That is three times what a build lets them.
+const BLUR_MAX: f32 = 4.8;
 
 /// Fresh rows beside a compact graph.
 #[derive(Debug)]
@@ -202,13 +208,15 @@ impl Extension {
         scratch.found.iter().for_each(|found| prefetch_far(row(found.id())));
         work.distances += scratch.found.len() as u64;
         pools.top.reset(search.k);
-        for found in &scratch.found {
+        for found in &mut scratch.found {
             let key = self.no_rows.comparer().key(query, row(found.id()));
+            *found = Ranked::new(key, found.id());
             let rows = self.chains.with_copies(found.id()).filter(|row| passes(*row));
             rows.for_each(|row| pools.top.push(key, row));
         }
-        let is_whole = task.vicinity.is_some() || pools.top.len() == search.k || work.is_cut;
-        Ok(Attempt { neighbors: is_whole.then(|| pools.take_top()), work })
+        let is_whole = task.vicinity.is_some() || pools.top.len() == search.k;
+        let answers = work.is_cut || is_whole && !is_blurred(&mut scratch.found, scratch.error);
+        Ok(Attempt { neighbors: answers.then(|| pools.take_top()), work })
     }
 
     /// What the error of the base's first codes says about its own.
@@ -323,6 +331,18 @@ impl Extension {
     fn near_places(&self, vertex: u32) -> &[AtomicU32] {
         &self.near[vertex as usize * self.near_count..][..self.near_count]
     }
+}
+
+/// Whether first codes with this error cannot tell vertices with these exact keys apart. Their links were
+/// then chosen by the codes' errors, and a walk meets only some of them.
+fn is_blurred(found: &mut [Ranked], error: f32) -> bool {
+    if found.len() < KNOWN {
+        return false;
+    }
+    let (nearer, last, _) = found.select_nth_unstable(KNOWN - 1);
+    let gap = last.key() - nearer.select_nth_unstable(WANTED - 1).1.key();
+    // Among equal keys, any answer is right.
+    gap > 0.0 && error > BLUR_MAX * gap
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@
 //!    vertex that has lost few links gets none.
 //! 2. Rows of a smaller graph are searched for in the larger ones, and rows of no graph in
 //!    all; among these last ones leaves tell the nearest.
+//!    So they do in a dense cluster of a growing graph or an extension, whose links lead to few of its rows.
 //! 3. Links of the other direction, which a build adds everywhere, lead from the rows of
 //!    larger graphs to those of smaller ones.
 //! 4. The landmarks of compact graphs stay landmarks.
@@ -18,7 +19,7 @@
 //! an extension were searched for in its base already.
 
 use super::body::Body;
-use super::candidates::{CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST};
+use super::candidates::{CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST, Quota};
 use super::places::{NO_PLACE, Places};
 use super::records::degree;
 use super::sketch::Sketch;
@@ -28,7 +29,7 @@ use crate::duplicates::Duplicates;
 use crate::neighbors::Ranked;
 use crate::random::mix;
 use crate::{IndexError, Vectors, Work};
-use std::cell::RefCell;
+use std::cell::{LazyCell, RefCell};
 use vicinal_types::{Cancel, GraphParams, Stopped};
 
 /// A build from scratch costs as much as this many searches per row.
@@ -40,6 +41,14 @@ const SPARES_PER_LINK: usize = 2;
 /// A vertex of a compact graph mends its links only if more than one in so many of its places is free.
 /// Reverse links fill the others.
 const MENDED_ONE_IN: usize = 5;
+
+/// A row lies in a dense cluster if so many of its links have less than this part of the key of a far row.
+const DENSE_LINKS: usize = 8;
+const DENSE_PART: f32 = 0.1;
+
+/// A candidate is far if it has so many times the key of the last one from a leaf. Such get one place in so many.
+const FAR_TIMES: f32 = 2.0;
+const FAR_ONE_IN: usize = 8;
 
 /// A graph over rows that go into a new index.
 #[derive(Clone, Copy, Debug)]
@@ -186,6 +195,25 @@ impl<'a> Former<'a> {
         }
     }
 
+    /// Whether a vertex was linked in haste, and lies in a dense cluster. Those that came early, or that
+    /// the codes favour, then have most links. `is_near` judges a new row.
+    fn is_crowded(&self, vertex: u32, is_near: impl Fn(u32) -> bool) -> bool {
+        if matches!(self.graph, Kind::Built(_)) {
+            return false;
+        }
+        let mut near = 0;
+        let mut far = 0;
+        self.links(vertex, |to| {
+            if near < DENSE_LINKS
+                && far < DENSE_LINKS
+                && let Some(row) = self.row_of(to)
+            {
+                *(if is_near(row) { &mut near } else { &mut far }) += 1;
+            }
+        });
+        near == DENSE_LINKS
+    }
+
     /// Leaves vertices near a row in the scratch.
     fn walk(
         &self,
@@ -208,6 +236,18 @@ impl<'a> Former<'a> {
 
 fn number(count: usize) -> u32 {
     u32::try_from(count).expect("rows fit 32 bits")
+}
+
+/// Tells the rows that are far nearer to a row than arbitrary ones are.
+fn nearness(sketch: &Sketch, row: u32) -> impl Fn(u32) -> bool {
+    let bound = LazyCell::new(move || {
+        let drawn = |at: u64| mix(u64::from(row) << 8 | at) % sketch.rows() as u64;
+        let keys = [0, 1].map(|at| sketch.key(row, u32::try_from(drawn(at)).expect("a row")));
+        // Keys of inner products do not begin at zero.
+        let own = sketch.key(row, row);
+        own + DENSE_PART * (keys[0].max(keys[1]) - own)
+    });
+    move |other| sketch.key(row, other) < *bound
 }
 
 /// The information that former graphs have about the rows of a new one.
@@ -247,6 +287,9 @@ impl<'a> Heritage<'a> {
             let places = (0..former.vertices()).map(|vertex| {
                 let Some(row) = former.row_of(vertex) else { return NO_PLACE };
                 let row = vertex_of[row as usize];
+                if former.is_crowded(vertex, nearness(&sketch, row)) {
+                    return NO_PLACE;
+                }
                 let place = &mut place_of[row as usize];
                 if *place == NO_PLACE {
                     *place = number(rows.len());
@@ -272,7 +315,8 @@ impl<'a> Heritage<'a> {
             *row = *place - first;
         }
         let of_strays = sketch.gathered(&rows[first as usize..])?;
-        let strays = Candidates::find(&of_strays, &leaves, CANDIDATES, cancel)?.starting_at(first);
+        let quota = Quota { from_leaf: 2 * CANDIDATES.from_leaf, ..CANDIDATES };
+        let strays = Candidates::find(&of_strays, &leaves, quota, cancel)?.starting_at(first);
         let places = Places { sketch: sketch.reordered(&rows), rows, leaves: Vec::new() };
         Ok((places, Self { formers: known, homes, strays }))
     }
@@ -321,6 +365,7 @@ impl<'a> Heritage<'a> {
         if home.is_none() {
             self.strays.of(&places.sketch, place, out);
         }
+        let last_stray = out.get(2 * CANDIDATES.from_leaf - 1).map(|last| last.key());
         let is_mended = SCRATCH.with_borrow_mut(|(scratch, near)| {
             let mut is_mended = home.is_some_and(|(graph, _)| graph == 0)
                 && self.formers[0].former.params().is_some();
@@ -360,6 +405,12 @@ impl<'a> Heritage<'a> {
         match home.filter(|_| is_mended) {
             Some((_, vertex)) => self.formers[0].keep_few(vertex, &places.sketch, degree, out),
             None => places.sketch.shortlist(out, degree * CANDIDATES_PER_LINK),
+        }
+        if let Some(last) = last_stray {
+            // Far rows lie in all directions, and would take the places of a cluster's own rows.
+            let least = places.sketch.comparer().key(own, own);
+            let near = out.partition_point(|of| of.key() - least <= FAR_TIMES * (last - least));
+            out.truncate(near + degree / FAR_ONE_IN);
         }
         Ok(())
     }

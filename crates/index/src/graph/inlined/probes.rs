@@ -12,7 +12,7 @@ const ROWS: u32 = 48;
 
 /// Neighbours per row that must be distinguishable from the rest, and neighbours stored per row.
 pub(super) const WANTED: usize = 10;
-const KNOWN: usize = 40;
+pub(super) const KNOWN: usize = 40;
 
 /// Rows and their neighbours, nearest first.
 pub(super) struct Probes(Vec<(u32, Vec<Neighbor>)>);

@@ -65,6 +65,7 @@ impl Walk<'_, Contiguous<'_>> {
         });
         work.estimates += scratch.estimates.len() as u64;
         let error = steps.error.max(errors.standard());
+        scratch.error = error;
         work.estimates += self.settle(ExtensionSteps { error, ..steps }, scratch) as u64;
         ended
     }
