@@ -4,6 +4,7 @@ use crate::failure::Failure;
 use crate::output;
 use indicatif::ProgressBar;
 use std::time::Duration;
+use tokio::sync::Notify;
 use vicinal_client::{Code, Collection, FlushUntil, proto};
 
 /// How often the server is asked.
@@ -15,15 +16,23 @@ pub async fn wait(collection: &Collection) -> Result<(), Failure> {
     let is_far = described.tiering.is_some_and(|tiering| tiering.tier() == proto::Tier::Far);
     let may_move = is_far || described.segments.iter().any(|segment| segment.far_bytes > 0);
     let bar = output::bar(0, "indexing");
+    let written = Notify::new();
+    let hurrying = async {
+        if !may_move {
+            written.notified().await;
+        }
+        hurry(collection).await
+    };
     let outcome = tokio::select! {
-        outcome = watch(collection, &bar) => outcome,
-        outcome = hurry(collection), if may_move => outcome,
+        outcome = watch(collection, &bar, &written) => outcome,
+        outcome = hurrying => outcome,
     };
     bar.finish_and_clear();
     outcome
 }
 
-/// Only a flush makes segments move before they are due, and tells why one cannot.
+/// Only a flush makes segments move before they are due, and tells why one cannot. It also ends while others
+/// write, whereas a collection with growing rows is never fully indexed.
 async fn hurry(collection: &Collection) -> Result<(), Failure> {
     loop {
         match collection.flush(FlushUntil::Indexed).await {
@@ -34,7 +43,12 @@ async fn hurry(collection: &Collection) -> Result<(), Failure> {
     }
 }
 
-async fn watch(collection: &Collection, bar: &ProgressBar) -> Result<(), Failure> {
+/// Notifies `written` if there are growing rows, or if a row rule hides the segments.
+async fn watch(
+    collection: &Collection,
+    bar: &ProgressBar,
+    written: &Notify,
+) -> Result<(), Failure> {
     loop {
         let described = collection.describe().await?;
         let (done, total) = progress(&described.segments);
@@ -42,6 +56,12 @@ async fn watch(collection: &Collection, bar: &ProgressBar) -> Result<(), Failure
         bar.set_position(done);
         if described.fully_indexed {
             return Ok(());
+        }
+        let grows = |of: &proto::SegmentDescription| {
+            of.state() == proto::SegmentState::Growing && of.rows > of.deleted_rows
+        };
+        if described.segments.is_empty() || described.segments.iter().any(grows) {
+            written.notify_one();
         }
         tokio::time::sleep(POLL).await;
     }

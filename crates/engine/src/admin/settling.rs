@@ -96,6 +96,7 @@ impl CollectionHandle {
                 shard.indexes().check_choices()?;
                 shard.merges().hurry_moves()?;
                 shard.merges().end_load();
+                shard.merges().stop_pauses();
                 shard.indexes().request_builds();
             }
             cancel.check()?;

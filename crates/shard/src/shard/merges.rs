@@ -146,7 +146,7 @@ impl Merges {
             return false;
         };
         self.note_deletions();
-        self.set_limits(writes);
+        self.set_limits();
         if !self.may_plan() || writes != Writes::Quiet && self.base.is_held_back() {
             return false;
         }

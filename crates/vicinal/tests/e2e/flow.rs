@@ -90,6 +90,21 @@ fn ids(lines: &[Value]) -> Vec<i64> {
 }
 
 #[test]
+fn a_wait_for_indexes_ends_although_growing_rows_stay() {
+    let desk = Desk::new();
+    let yaml = desk.file("points.yaml");
+    let data = desk.file("points.npy");
+    write_file(yaml.as_ref(), DECLARED);
+    write_npy(&data, DIM, (0..1_500).flat_map(vector));
+    desk.json(&["apply", "-f", &yaml]);
+    desk.json(&["import", "-c", "points", "--batch-rows", "500", &data]);
+    until("a segment is sealed", || desk.indexes("points").pop());
+    write_file(yaml.as_ref(), DECLARED.replace("m: 8", "m: 20"));
+    desk.server.run(&["apply", "-f", &yaml, "--wait"]);
+    assert_eq!(desk.indexes("points")[0], "HNSW m=20 ef_construction=40 codes=inlined");
+}
+
+#[test]
 fn a_collection_is_declared_filled_searched_changed_and_dropped() {
     let desk = Desk::new();
     let (yaml, data) = (desk.file("points.yaml"), desk.file("points.npy"));

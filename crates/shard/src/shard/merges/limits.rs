@@ -7,7 +7,6 @@ use super::allowance::{Allowance, Limit, Membership};
 use super::priorities::Lag;
 use super::{Merges, Queue};
 use std::sync::Arc;
-use vicinal_planner::Writes;
 use vicinal_segment::{SegmentView, View};
 use vicinal_types::{SegmentId, Threads};
 
@@ -23,7 +22,7 @@ pub(super) struct Paced {
     allowance: Arc<Allowance>,
     /// The live rows of its inputs when it began.
     rows: u64,
-    /// Whether writes have ended, or a caller waits for the shard's merges.
+    /// Whether a caller has waited for it.
     is_awaited: bool,
 }
 
@@ -66,8 +65,16 @@ impl Merges {
         Some(allowance.join(pool))
     }
 
+    /// Lifts the limits of the running merges for good, because a caller waits for them.
+    pub fn stop_pauses(&self) {
+        for paced in self.queue.lock().planned.iter_mut().filter_map(|of| of.paced.as_mut()) {
+            paced.is_awaited = true;
+            paced.allowance.set(None);
+        }
+    }
+
     /// Limits the merges that nothing waits for. Call this several times a second.
-    pub(super) fn set_limits(&self, writes: Writes) {
+    pub(super) fn set_limits(&self) {
         let Some(background) = self.base.background.upgrade() else { return };
         if self.queue.lock().planned.iter().all(|planned| planned.paced.is_none()) {
             return;
@@ -77,11 +84,10 @@ impl Merges {
             && background.disk_room().free_if_short().is_none();
         let all_cores = background.pools().merge().current_num_threads() as f64;
         let view = self.base.view();
-        let Queue { planned, priorities, experience, .. } = &mut *self.queue.lock();
+        let Queue { planned, priorities, experience, .. } = &*self.queue.lock();
         let rate = priorities.steady_rate().filter(|_| may_pause);
         for planned in planned {
-            let Some(Paced { allowance, rows, is_awaited }) = &mut planned.paced else { continue };
-            *is_awaited |= writes == Writes::Quiet;
+            let Some(Paced { allowance, rows, is_awaited }) = &planned.paced else { continue };
             let rate = rate.filter(|_| !*is_awaited);
             let deleted = rows.saturating_sub(live_count(&view, &planned.merge.segments));
             let lag = Lag { rows: *rows, deleted };
