@@ -10,7 +10,7 @@ use std::sync::Arc;
 use thread_local::ThreadLocal;
 use vicinal_exec::Pools;
 use vicinal_index::{Neighbor, Scratch, ScratchCounters, ScratchOptions, ScratchStats, TopK, Work};
-use vicinal_planner::Rivalry;
+use vicinal_planner::{Recall, Rivalry};
 
 /// The scratch of every thread that searches.
 pub struct Scratches {
@@ -47,6 +47,8 @@ pub struct Buffers {
     all_passing: u64,
     /// How the last search for a recall has ended, in words.
     pub ending: Option<&'static str>,
+    /// Its recall, unless it has ended in a scan.
+    pub ending_recall: Option<Recall>,
     /// The work done since this was last reset.
     pub work: Work,
 }

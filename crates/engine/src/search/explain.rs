@@ -16,7 +16,7 @@ use std::slice::from_mut;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_index::Work;
-use vicinal_planner::Cost;
+use vicinal_planner::{Cost, Recall};
 use vicinal_segment::{Candidate, Portion, SegmentPlan, SegmentView, Worker};
 use vicinal_storage::pages_read_by_thread;
 use vicinal_tier::Fetcher;
@@ -42,6 +42,7 @@ struct Measured {
     thread: String,
     /// How a search for a recall has ended.
     ending: Option<&'static str>,
+    ending_recall: Option<Recall>,
 }
 
 impl Explaining {
@@ -297,6 +298,9 @@ impl Plan {
             let ExplainedSegment { analysis, ways, chosen, .. } = &mut explanation.segments[at];
             *analysis = Some(self.together(at, of_segment));
             ways[*chosen].reason = of_segment[0].ending.unwrap_or(ways[*chosen].reason);
+            if let Some(predicted) = &mut ways[*chosen].predicted {
+                predicted.recall = of_segment[0].ending_recall.unwrap_or(predicted.recall);
+            }
         }
         Ok(())
     }
@@ -362,6 +366,7 @@ impl Plan {
         let before = worker.candidates.len();
         worker.buffers.work = Work::default();
         worker.buffers.ending = None;
+        worker.buffers.ending_recall = None;
         let (start, pages) = (explaining.clock.now(), pages_read_by_thread());
         let found = from_mut(&mut worker.candidates);
         self.search_portion(self.target(portion), query, found, &mut worker.buffers)?;
@@ -370,6 +375,7 @@ impl Plan {
             time: start..explaining.clock.now(),
             work: worker.buffers.work,
             ending: worker.buffers.ending,
+            ending_recall: worker.buffers.ending_recall,
             pages: pages_read_by_thread() - pages,
             found: (worker.candidates.len() - before) as u64,
             thread: std::thread::current().name().unwrap_or_default().to_owned(),

@@ -87,6 +87,7 @@ impl Question {
                 (Step::End(recall), Some(rows)) => {
                     buffers.ending =
                         Some(if recall.grounds == Grounds::Assumed { BLIND } else { VOUCHED });
+                    buffers.ending_recall = Some(recall);
                     self.shortfall.climbed(passing, recall);
                     return Ok(Attempt { neighbors: Some(rows), work });
                 }

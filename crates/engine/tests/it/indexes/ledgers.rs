@@ -187,6 +187,8 @@ fn a_bound_comes_only_from_like_queries_and_outlasts_a_restart_and_a_merge() {
     let said = explain(&engine, question(0), true);
     let reason = said.segments[0].ways[said.segments[0].chosen].reason;
     assert!(reason.starts_with("no bound: too few searches like this one"), "{reason}");
+    let of_way = said.segments[0].ways[said.segments[0].chosen].predicted.unwrap().recall;
+    assert_eq!(of_way.grounds, Grounds::Assumed, "the way shows the run, and not what is usual");
     assert_eq!(
         said.recall.map(|recall| (recall.at_least, recall.grounds)),
         Some((0.0, Grounds::Assumed))
