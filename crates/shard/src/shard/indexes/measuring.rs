@@ -22,8 +22,9 @@ const HUNDREDS_ONE_IN: usize = 8;
 /// Curves hold if a new measurement misses so many times as much. Its luck is about an eighth.
 const SAME_TIMES: RangeInclusive<f32> = 0.7..=1.15;
 
-/// Up to so many times, the misses in the ledger are multiplied alike. That is about one rung.
-const CORRECTED_TIMES_MAX: f32 = 1.6;
+/// Up to so many times, the misses in the ledger are multiplied alike. More would make the hardest
+/// classes give up into scans, which soon costs more than a new ledger.
+const CORRECTED_TIMES_MAX: f32 = 1.3;
 
 /// Misses that are added on both sides, so that a few neighbours decide nothing.
 const MISSED_ANYWAY: f32 = 0.02;
@@ -131,8 +132,8 @@ mod tests {
     fn a_ledger_stays_or_is_corrected_while_about_as_much_is_missed() {
         assert_eq!(missed_after(&[(10, 0.84), (16, 0.94)]), Some(4.0));
         assert_eq!(missed_after(&[(4, 0.5), (10, 0.87), (16, 0.96)]), Some(4.0));
-        assert_eq!(missed_after(&[(10, 0.78), (16, 0.91)]), Some(6.0), "0.33 instead of 0.22");
-        assert_eq!(missed_after(&[(10, 0.7), (16, 0.88)]), None, "it got much worse");
+        assert_eq!(missed_after(&[(10, 0.82), (16, 0.925)]), Some(5.0), "0.275 instead of 0.22");
+        assert_eq!(missed_after(&[(10, 0.78), (16, 0.91)]), None, "it got much worse");
         assert_eq!(missed_after(&[(10, 0.93), (16, 0.98)]), None, "searches would do too much");
     }
 }
