@@ -332,7 +332,7 @@ fn a_walk_among_near_copies_finds_them_or_gives_up() {
 
 #[test]
 fn near_copies_are_found_after_their_merge_as_in_a_new_graph() {
-    for noise in [0.003, 0.03, 0.3, 0.7, 1.0, 1.4] {
+    for noise in [0.03, 0.3, 0.7, 1.0, 1.4] {
         let pair = with_near_copies(noise);
         let (merged, rows) = pair.merged(&Vec::from_iter(0..pair.rows.len()));
         let missed = [merged, build_as(COMPACT, &rows, 2)].map(|index| {

@@ -87,7 +87,7 @@ fn ten_rewrites_measure_at_most_two_profiles_and_one_curve() {
     profiles.dedup();
     curves.dedup();
     assert!((2..=3).contains(&profiles.len()), "{} profiles with the first", profiles.len());
-    assert!(curves.len() <= 2, "{} curves with the first", curves.len());
+    assert!(curves.len() <= 2, "with the first: {curves:?}");
 }
 
 #[test]

@@ -46,7 +46,13 @@ const MENDED_ONE_IN: usize = 5;
 const DENSE_LINKS: usize = 8;
 const DENSE_PART: f32 = 0.1;
 
-/// A candidate is far if it has so many times the key of the last one from a leaf. Such get one place in so many.
+/// In fewer dimensions that holds for all rows, and a few links lead through any cluster.
+const DENSE_DIM_MIN: usize = 32;
+
+/// No search of a draft follows the leaves of a merge, so one leaf must fill the links in a dense cluster.
+const DENSE_CANDIDATES: Quota = Quota { from_leaf: 32, ..CANDIDATES };
+
+/// A candidate is far if it has so many times the key of the last one that a leaf can give. Such get one place in so many.
 const FAR_TIMES: f32 = 2.0;
 const FAR_ONE_IN: usize = 8;
 
@@ -259,6 +265,8 @@ pub(super) struct Heritage<'a> {
     /// Nearest neighbours among the rows that were in no graph. Their places follow those of
     /// `homes`.
     strays: Candidates,
+    /// Whether the rows have enough dimensions for dense clusters to need care.
+    may_be_dense: bool,
 }
 
 struct Of<'a> {
@@ -282,12 +290,13 @@ impl<'a> Heritage<'a> {
         let mut place_of = vec![NO_PLACE; vectors.len() as usize];
         let (mut rows, mut homes) = (Vec::with_capacity(vectors.len() as usize), Vec::new());
         let mut known = Vec::new();
+        let may_be_dense = vectors.vector_type().dim() >= DENSE_DIM_MIN;
         for (at, former) in (0..).zip(formers) {
             cancel.check()?;
             let places = (0..former.vertices()).map(|vertex| {
                 let Some(row) = former.row_of(vertex) else { return NO_PLACE };
                 let row = vertex_of[row as usize];
-                if former.is_crowded(vertex, nearness(&sketch, row)) {
+                if may_be_dense && former.is_crowded(vertex, nearness(&sketch, row)) {
                     return NO_PLACE;
                 }
                 let place = &mut place_of[row as usize];
@@ -315,10 +324,10 @@ impl<'a> Heritage<'a> {
             *row = *place - first;
         }
         let of_strays = sketch.gathered(&rows[first as usize..])?;
-        let quota = Quota { from_leaf: 2 * CANDIDATES.from_leaf, ..CANDIDATES };
+        let quota = if may_be_dense { DENSE_CANDIDATES } else { CANDIDATES };
         let strays = Candidates::find(&of_strays, &leaves, quota, cancel)?.starting_at(first);
         let places = Places { sketch: sketch.reordered(&rows), rows, leaves: Vec::new() };
-        Ok((places, Self { formers: known, homes, strays }))
+        Ok((places, Self { formers: known, homes, strays, may_be_dense }))
     }
 
     /// A function that puts a landmark of a former graph in place of any of its rows, while some are left.
@@ -365,7 +374,6 @@ impl<'a> Heritage<'a> {
         if home.is_none() {
             self.strays.of(&places.sketch, place, out);
         }
-        let last_stray = out.get(2 * CANDIDATES.from_leaf - 1).map(|last| last.key());
         let is_mended = SCRATCH.with_borrow_mut(|(scratch, near)| {
             let mut is_mended = home.is_some_and(|(graph, _)| graph == 0)
                 && self.formers[0].former.params().is_some();
@@ -406,13 +414,22 @@ impl<'a> Heritage<'a> {
             Some((_, vertex)) => self.formers[0].keep_few(vertex, &places.sketch, degree, out),
             None => places.sketch.shortlist(out, degree * CANDIDATES_PER_LINK),
         }
-        if let Some(last) = last_stray {
-            // Far rows lie in all directions, and would take the places of a cluster's own rows.
-            let least = places.sketch.comparer().key(own, own);
-            let near = out.partition_point(|of| of.key() - least <= FAR_TIMES * (last - least));
-            out.truncate(near + degree / FAR_ONE_IN);
-        }
+        self.drop_far(&places.sketch, place, degree, out);
         Ok(())
+    }
+
+    /// Leaves few far candidates to a row in a cluster that the largest graph lacks. They lie in all directions,
+    /// and would take the places of the cluster's rows.
+    fn drop_far(&self, sketch: &Sketch, place: u32, degree: usize, candidates: &mut Vec<Ranked>) {
+        let is_stray = self.may_be_dense && place as usize >= self.homes.len();
+        let last = candidates.get(DENSE_CANDIDATES.from_leaf - 1).filter(|_| is_stray);
+        let Some(last) = last.map(|last| last.key()) else { return };
+        let least = sketch.key(place, place);
+        let near = candidates.partition_point(|of| of.key() - least <= FAR_TIMES * (last - least));
+        let homes = candidates[..near].iter().filter_map(|of| self.homes.get(of.id() as usize));
+        if homes.filter(|home| home.0 == 0).count() < DENSE_LINKS {
+            candidates.truncate(near + degree / FAR_ONE_IN);
+        }
     }
 }
 
