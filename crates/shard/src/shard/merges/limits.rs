@@ -1,6 +1,6 @@
 //! Which merges get an [allowance](super::allowance), and how large it is.
 //!
-//! While rows are replaced at a steady rate, a merge is spread over most of the time until the next one is due. If it
+//! While rows are replaced at a steady rate, a merge is spread over half of the time until the next one is due. If it
 //! ends sooner, searches lose more while it runs. If it ends later, they walk more deleted and fresh rows.
 
 use super::allowance::{Allowance, Limit, Membership};
@@ -10,11 +10,12 @@ use std::sync::Arc;
 use vicinal_segment::{SegmentView, View};
 use vicinal_types::{SegmentId, Threads};
 
-/// The share of all cores that a merge may always take. So pauses make it at most eight times as long.
-const SHARE_MIN: f64 = 0.125;
+/// The share of all cores that a merge may always take. So pauses make it at most six times as long.
+const SHARE_MIN: f64 = 1.0 / 6.0;
 
-/// A merge should end when this share of its rows is deleted. The next one is due at a fifth.
-const DELETED_SHARE: f64 = 1.0 / 7.0;
+/// A merge should end when this share of its rows is deleted. It begins at a fifth. Beyond three tenths
+/// together, searches of its input get a new class, and go much further until that is audited.
+const DELETED_SHARE: f64 = 0.1;
 
 /// A merge that may have to pause.
 #[derive(Debug)]
@@ -121,13 +122,13 @@ mod tests {
     #[test]
     fn a_merge_gets_what_it_needs_to_end_in_time_and_more_once_it_is_late() {
         let cores = |experience: Experience, rate, deleted| {
-            let limit = experience.limit(rate, Lag { rows: 700, deleted }, 8.0);
+            let limit = experience.limit(rate, Lag { rows: 1_000, deleted }, 6.0);
             (limit.cores * 100.0).round() / 100.0
         };
-        let known = Experience { rows: 7_000, seconds: 2.0 };
+        let known = Experience { rows: 10_000, seconds: 2.0 };
         assert_eq!(cores(Experience::default(), 9_000.0, 0), 1.0, "the first merge");
         assert_eq!(cores(known, 100.0, 0), 1.0);
-        assert_eq!(cores(known, 1_000.0, 100), 2.0, "a seventh of the rows lasts a second");
+        assert_eq!(cores(known, 1_000.0, 100), 2.0, "a tenth of the rows lasts a second");
         assert_eq!(cores(known, 1_000.0, 150), 4.5);
         assert_eq!(cores(Experience::default(), 9_000.0, 200), 4.0);
     }
