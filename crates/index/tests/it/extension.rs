@@ -149,13 +149,21 @@ impl Pair {
 
     /// The graph of the kept rows of the base and all fresh ones, with these rows.
     fn merged(&self, kept: &[u32]) -> (Index, Vectors) {
+        self.merged_from(kept, None)
+    }
+
+    /// The same, with a built graph of the fresh rows in place of the extension.
+    fn merged_from(&self, kept: &[u32], built: Option<&Index>) -> (Index, Vectors) {
         let old = gathered(&self.rows, kept.iter().copied());
         let bytes = [&old.bytes()[..], &self.fresh.bytes()[..]].concat();
         let rows = Vectors::new(old.vector_type(), bytes.into()).expect("whole rows");
         let all = Vec::from_iter(0..self.fresh.len());
         let formers = vec![
             Former::of(&self.base, kept, 0).expect("a graph"),
-            self.extension.former(&self.base, &all, old.len()),
+            match built {
+                Some(built) => Former::of(built, &all, old.len()).expect("a graph"),
+                None => self.extension.former(&self.base, &all, old.len()),
+            },
         ];
         let known = Known::of(formers, &COMPACT, rows.len());
         assert!(matches!(known, Known::Formers(_)), "the merge starts from both");
@@ -334,14 +342,16 @@ fn a_walk_among_near_copies_finds_them_or_gives_up() {
 fn near_copies_are_found_after_their_merge_as_in_a_new_graph() {
     for noise in [0.03, 0.3, 0.7, 1.0, 1.4] {
         let pair = with_near_copies(noise);
-        let (merged, rows) = pair.merged(&Vec::from_iter(0..pair.rows.len()));
-        let missed = [merged, build_as(COMPACT, &rows, 2)].map(|index| {
+        let kept = Vec::from_iter(0..pair.rows.len());
+        let (merged, rows) = pair.merged(&kept);
+        let (of_built, _) = pair.merged_from(&kept, Some(&build_as(COMPACT, &pair.fresh, 2)));
+        let missed = [merged, of_built, build_as(COMPACT, &rows, 2)].map(|index| {
             missed_copies(&pair, |query| {
                 let (search, guide) = (Search::new(10, BEAM), Guide::Walk(AT_ONCE));
                 let scratch = &mut Scratch::default();
                 index.attempt(&rows, query, &search, guide, scratch, &Cancel::never()).unwrap()
             })
         });
-        assert!(missed[0] <= missed[1] + 0.02, "{missed:?} with noise {noise}");
+        assert!(missed[0].max(missed[1]) <= missed[2] + 0.02, "{missed:?} with noise {noise}");
     }
 }

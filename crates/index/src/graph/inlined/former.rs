@@ -52,7 +52,8 @@ const DENSE_DIM_MIN: usize = 32;
 /// No search of a draft follows the leaves of a merge, so one leaf must fill the links in a dense cluster.
 const DENSE_CANDIDATES: Quota = Quota { from_leaf: 32, ..CANDIDATES };
 
-/// A candidate is far if it has so many times the key of the last one that a leaf can give. Such get one place in so many.
+/// A candidate is far if it has so many times the key of the nearest ones, which would fill half of the links.
+/// get one place in so many.
 const FAR_TIMES: f32 = 2.0;
 const FAR_ONE_IN: usize = 8;
 
@@ -421,8 +422,8 @@ impl<'a> Heritage<'a> {
     /// Leaves few far candidates to a row in a cluster that the largest graph lacks. They lie in all directions,
     /// and would take the places of the cluster's rows.
     fn drop_far(&self, sketch: &Sketch, place: u32, degree: usize, candidates: &mut Vec<Ranked>) {
-        let is_stray = self.may_be_dense && place as usize >= self.homes.len();
-        let last = candidates.get(DENSE_CANDIDATES.from_leaf - 1).filter(|_| is_stray);
+        let is_new = self.homes.get(place as usize).is_none_or(|home| home.0 > 0);
+        let last = candidates.get(degree / 2).filter(|_| self.may_be_dense && is_new);
         let Some(last) = last.map(|last| last.key()) else { return };
         let least = sketch.key(place, place);
         let near = candidates.partition_point(|of| of.key() - least <= FAR_TIMES * (last - least));
