@@ -161,8 +161,12 @@ export class Visit {
       await this.picture(`${name}-${colorScheme}`);
     }
     await page.emulateMedia({ colorScheme: "light" });
+    // The first frame counts, in which no script has yet seen the new sizes of its elements.
+    const resized = await page.evaluateHandle((width) => ({
+      excess: new Promise((done) => addEventListener("resize", () => innerWidth === width && done(document.documentElement.scrollWidth - width))),
+    }), NARROW.width);
     await page.setViewportSize(NARROW);
-    const excess = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+    const excess = Number(await resized.evaluate(({ excess }) => excess));
     if (excess > 0) this.faults.push(`${name} is ${excess} pixels too wide for a telephone`);
     await this.picture(`${name}-narrow`);
     await page.setViewportSize(WIDE);
