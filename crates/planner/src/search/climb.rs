@@ -266,7 +266,9 @@ impl<'a> Climber<'a> {
         let vouch = |rung: usize| {
             let rung = rung.checked_sub(caution)?;
             let of = |verdict: Option<&Verdict>| verdict?.marks[rung].vouch(asked);
-            of(led).or_else(|| of(alone.filter(|_| !is_known)))
+            // A walk may be behind other segments just because it has gone astray.
+            let objects = || led.is_some_and(|led| led.marks[rung].warns_of(asked));
+            of(led).or_else(|| of(alone.filter(|_| !is_known && !objects())))
         };
         if let Some(recall) = vouch(self.rung).filter(|_| is_whole) {
             return Step::End(recall);

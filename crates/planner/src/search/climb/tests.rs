@@ -103,6 +103,21 @@ fn neither_rows_nor_queries_are_outvoted() {
 }
 
 #[test]
+fn a_walk_behind_other_segments_goes_by_walks_alone_only_until_its_own_audits_object() {
+    let climb = climb(Route::Walk, 10);
+    let sorter = climb.ladder.sorter(BEARING, Rivalry { bar: 0.2, share: 0.5 });
+    let query = |whole| Audit { is_row: false, ..audit(Route::Walk, standing(0.67), whole) };
+    let end_after = |count| {
+        let easy = booked(Ledger::default(), 500, &query(0));
+        let verdicts = Verdicts::new(&booked(easy, count, &Audit { sorter, ..query(4) }));
+        let mut climber = Climber::new(climb, &verdicts, sorter);
+        while climber.judge(&standing(0.67)) == Step::Higher {}
+        climber.rung
+    };
+    assert_eq!([0, 12].map(end_after), [0, 4]);
+}
+
+#[test]
 fn searches_for_stored_vectors_speak_only_for_themselves() {
     let hit = Standing { first: 0.0, ..standing(0.25) };
     let ledger = booked(Ledger::default(), 500, &audit(Route::Walk, hit, 0));
