@@ -214,6 +214,11 @@ impl Auditor {
         self.waiting.lock().need()
     }
 
+    /// The need that sets their pace. It is lower while they are too few for a pass over the rows.
+    pub fn haste(&self) -> Option<Need> {
+        self.waiting.lock().haste()
+    }
+
     /// Takes the audits that are needed most.
     pub(crate) fn take(&self) -> Option<Batch> {
         let mut waiting = self.waiting.lock();

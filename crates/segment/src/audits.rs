@@ -1,27 +1,22 @@
 //! Runs the audits of a segment's indexes: finds the true neighbours, and searches at each rung.
 
 mod far;
+mod truths;
 
 use crate::auditor::{Asked, Auditor, Batch, Find, Setting, keys, reruns, spot};
 use crate::memory::{GrowingGraph, MemoryView};
 use crate::sealed::{BuiltIndex, PartialIndex};
 use crate::view::{SegmentView, View};
 use std::sync::Arc;
+use truths::true_neighbors;
 use vicinal_index::{
-    Index, Neighbor, RowQueries, Scratch, Search, SearchError, Vectors, recall_of, truths,
-    visits_of,
+    Index, RowQueries, Scratch, Search, SearchError, Vectors, recall_of, visits_of,
 };
 use vicinal_planner::{Audit, Indexed, Rivalry, Route};
-use vicinal_types::{Bitmap, Cancel, Result, Stopped};
+use vicinal_types::{Bitmap, Cancel, Result};
 
 /// The stored rows that share one pass over all rows.
 pub const AUDITED_TOGETHER: usize = 64;
-
-/// Queries under several filters share a pass over all rows if more than one in this many passes.
-const ROWS_PER_PASSING: usize = 16;
-
-/// That pass keeps so many times the rows that it should take to find enough that pass.
-const SPARE: usize = 4;
 
 /// An index that has a ledger.
 pub enum Audited<'a> {
@@ -186,7 +181,7 @@ impl Auditing<'_> {
                 return Ok(());
             }
         };
-        for (asked, truth) in all.iter().zip(self.true_neighbors(all)?) {
+        for (asked, truth) in all.iter().zip(true_neighbors(vectors, all, cancel)?) {
             let Asked { query, setting: Setting { ladder, allowed, .. }, .. } = asked;
             let allowed = allowed.as_deref();
             let allowed_count = allowed.map(Bitmap::count);
@@ -218,33 +213,5 @@ impl Auditing<'_> {
             }
         }
         Ok(())
-    }
-
-    /// The nearest allowed rows of searches that want equally many.
-    fn true_neighbors(&self, all: &[Asked]) -> Result<Vec<Vec<Neighbor>>, Stopped> {
-        let Self { vectors, cancel, .. } = *self;
-        let Some(Asked { setting: first, .. }) = all.first() else { return Ok(Vec::new()) };
-        let k = first.ladder.group.wanted();
-        let queries = Vec::from_iter(all.iter().map(|asked| &asked.query[..])).concat();
-        let mask = |setting: &Setting| setting.allowed.as_ref().map(Arc::as_ptr);
-        if all.iter().all(|asked| mask(&asked.setting) == mask(first)) {
-            return truths(vectors, &queries, k, first.allowed.as_deref(), cancel);
-        }
-        let rarity = all.iter().map(|asked| 1_usize << asked.setting.ladder.group.halvings).max();
-        let mut nearest = match rarity {
-            Some(rarity @ ..ROWS_PER_PASSING) => {
-                truths(vectors, &queries, k * rarity * SPARE, None, cancel)?
-            }
-            Some(_) | None => vec![Vec::new(); all.len()],
-        };
-        for (asked, nearest) in all.iter().zip(&mut nearest) {
-            let allowed = asked.setting.allowed.as_deref();
-            nearest.retain(|near| allowed.is_none_or(|allowed| allowed.contains(near.row)));
-            nearest.truncate(k);
-            if nearest.len() < k {
-                *nearest = truths(vectors, &asked.query, k, allowed, cancel)?.concat();
-            }
-        }
-        Ok(nearest)
     }
 }

@@ -23,6 +23,9 @@ const SEEN_MAX: usize = 7_000;
 const TOGETHER: usize = 32;
 const FAIR_TOGETHER: usize = 8;
 
+/// A pass for one query takes nearly as long as for so many. So fewer do not hurry it, and wait for more.
+const HURRYING_MIN: usize = 16;
+
 /// What a search has asked of an index.
 #[derive(Clone, Debug)]
 pub(crate) struct Setting {
@@ -182,6 +185,13 @@ impl Waiting {
         of_rows.or_else(|| self.queries.iter().map(|asked| asked.need).min())
     }
 
+    /// The need that sets the pace of the audits.
+    pub(super) fn haste(&self) -> Option<Need> {
+        let urgent = self.queries.iter().filter(|asked| asked.need <= Need::Urgent);
+        let may_wait = self.rows.is_none() && self.has_room() && urgent.count() < HURRYING_MIN;
+        self.need().map(|need| if may_wait { need.max(Need::Useful) } else { need })
+    }
+
     /// Takes the audits that are needed most. Rows and queries take turns.
     pub(super) fn take(&mut self) -> Option<Batch> {
         self.were_rows_last =
@@ -245,6 +255,20 @@ mod tests {
         assert_eq!(taken(waiting, 1_000..2_000, Need::Watch, 8), FAIR_MAX);
         assert_eq!(taken(waiting, 2_000..5_000, Need::Blind, 8), WAITING_MAX);
         assert_eq!(taken(waiting, 5_000..5_100, Need::Blind, BYTES_MAX / 4), 4);
+    }
+
+    #[test]
+    fn a_few_needed_searches_wait_for_more_unless_there_is_no_room() {
+        for (bytes, hurrying) in [(8, HURRYING_MIN), (BYTES_MAX / 4, 4)] {
+            let waiting = &mut Waiting::default();
+            assert_eq!(waiting.haste(), None);
+            for hash in 1..hurrying as u64 {
+                offer(waiting, hash, Cohort::default(), Need::Blind, bytes);
+                assert_eq!(waiting.haste(), Some(Need::Useful));
+            }
+            offer(waiting, 0, Cohort::default(), Need::Blind, bytes);
+            assert_eq!(waiting.haste(), Some(Need::Blind));
+        }
     }
 
     #[test]

@@ -35,10 +35,10 @@ pub(super) fn share(need: Need) -> u32 {
     }
 }
 
-/// The indexes that have audits waiting, each with its greatest need.
+/// The indexes that have audits waiting, each with the need that sets their pace.
 fn waiting(view: &View) -> impl Iterator<Item = (Need, Audited<'_>)> {
     let all = view.segments.iter().flat_map(SegmentView::audited);
-    all.filter_map(|index| Some((index.auditor().need()?, index)))
+    all.filter_map(|index| Some((index.auditor().haste()?, index)))
 }
 
 /// The greatest need of all audits that wait.
