@@ -5,16 +5,17 @@ use crate::tree::{Grammar, Node, NodeKind, Operator};
 use crate::value::Value;
 use crate::{parse, print};
 use std::fmt;
+use std::sync::Arc;
 use vicinal_types::limits;
 
 /// A filter with more operators than this is one that a program has made.
 const QUICK_CALLS_MAX: usize = 32;
 
-/// A filter as it was written: a tree within the limits, and its text.
+/// A filter as it was written: a tree within the limits, and its text. Clones share both.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Expression {
-    text: String,
-    root: Node,
+    text: Arc<str>,
+    root: Arc<Node>,
 }
 
 impl Expression {
@@ -31,7 +32,7 @@ impl Expression {
     /// # Errors
     /// As [`parse`](Self::parse).
     pub fn parse_stored(text: &str, grammar: Grammar) -> Result<Self, FilterError> {
-        Ok(Self { text: text.to_owned(), root: parse::parse(text, grammar)? })
+        Ok(Self { text: text.into(), root: Arc::new(parse::parse(text, grammar)?) })
     }
 
     /// Wraps a tree. Its printed form becomes the text that errors point into.
