@@ -53,7 +53,7 @@ const DENSE_DIM_MIN: usize = 32;
 const DENSE_CANDIDATES: Quota = Quota { from_leaf: 32, ..CANDIDATES };
 
 /// A candidate is far if it has so many times the key of the nearest ones, which would fill half of the links.
-/// get one place in so many.
+/// Far ones get one place in so many.
 const FAR_TIMES: f32 = 2.0;
 const FAR_ONE_IN: usize = 8;
 

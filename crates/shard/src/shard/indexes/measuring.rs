@@ -22,8 +22,8 @@ const HUNDREDS_ONE_IN: usize = 8;
 /// Curves hold if a new measurement misses so many times as much. Its luck is about an eighth.
 const SAME_TIMES: RangeInclusive<f32> = 0.7..=1.15;
 
-/// Up to so many times, the misses in the ledger are multiplied alike. More would make the hardest
-/// classes give up into scans, which soon costs more than a new ledger.
+/// Up to so many times, the misses in the ledger are multiplied alike. Beyond that it is measured anew,
+/// since one factor says little about each class.
 const CORRECTED_TIMES_MAX: f32 = 1.3;
 
 /// Misses that are added on both sides, so that a few neighbours decide nothing.
