@@ -69,6 +69,16 @@ impl OrderKey {
         &self.columns
     }
 
+    /// Its column, if it is nothing more than that.
+    pub fn plain_column(&self) -> Option<ColumnRef> {
+        if let Operand::Column(column, _) = self.operand { Some(column) } else { None }
+    }
+
+    /// Whether the largest values come first.
+    pub fn descends(&self) -> bool {
+        self.descends
+    }
+
     /// Whether it reads the score.
     pub fn reads_score(&self) -> bool {
         self.reads_score

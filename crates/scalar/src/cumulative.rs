@@ -17,6 +17,16 @@ const STEPS: usize = 16;
 /// Minimum rows for storing checkpoints. Fewer rows are quickly flipped one by one.
 const ROWS_MIN: usize = 1 << 14;
 
+/// The rows of a [`Stretch`] in a column that is in order.
+const STRETCH_ROWS: usize = 4_096;
+
+/// Positions whose rows can be tested against a set all at once.
+pub(crate) struct Stretch {
+    pub(crate) places: Range<usize>,
+    /// Whether it is known that the set has none of their rows.
+    pub(crate) is_ruled_out: bool,
+}
+
 /// Bitmaps of the rows before some checkpoints in an order.
 #[derive(Clone, Debug)]
 pub(crate) struct Cumulative {
@@ -51,6 +61,16 @@ impl Places<'_> {
         match self {
             Self::Rows(_) | Self::InOrder(_) => range.len(),
             Self::Keys(postings) => postings.count(range),
+        }
+    }
+
+    /// Calls `visit` with each row of a position.
+    #[inline]
+    pub(crate) fn visit(self, place: usize, mut visit: impl FnMut(u32)) {
+        match self {
+            Self::Rows(rows) => visit(rows[place]),
+            Self::InOrder(_) => visit(u32::try_from(place).expect("rows have 32 bits")),
+            Self::Keys(postings) => postings.visit(place, visit),
         }
     }
 
@@ -111,6 +131,29 @@ impl Cumulative {
             order.flip(edge, words);
         }
         edges
+    }
+
+    /// The stretch around a position, tested against a set that is at least as long as the column.
+    pub(crate) fn stretch(&self, order: Places<'_>, place: usize, set: Option<&Bitmap>) -> Stretch {
+        let whole = Stretch { places: 0..order.len(), is_ruled_out: false };
+        let Some(set) = set.map(Bitmap::words) else { return whole };
+        if let Places::InOrder(rows) = order {
+            let start = place - place % STRETCH_ROWS;
+            let places = start..rows.min(start + STRETCH_ROWS);
+            let words = &set[start / 64..words::word_count(places.end)];
+            return Stretch { places, is_ruled_out: words.iter().all(|word| *word == 0) };
+        }
+        let step = self.places.partition_point(|kept| *kept as usize <= place);
+        let Some(&end) = self.places.get(step) else { return whole };
+        let len = self.words.len() / self.places.len();
+        let kept = |step: usize| &self.words[step * len..][..len];
+        let Some(before) = step.checked_sub(1) else {
+            let is_ruled_out = kept(0).iter().zip(set).all(|(own, set)| own & set == 0);
+            return Stretch { places: 0..end as usize, is_ruled_out };
+        };
+        let own = kept(step).iter().zip(kept(before)).map(|(through, before)| through ^ before);
+        let is_ruled_out = own.zip(set).all(|(own, set)| own & set == 0);
+        Stretch { places: self.places[before] as usize..end as usize, is_ruled_out }
     }
 
     /// The checkpoint nearest to a position, measured in rows.

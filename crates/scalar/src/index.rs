@@ -1,5 +1,6 @@
 //! An index of a column of a sealed segment.
 
+mod leading;
 mod spread;
 
 use crate::cumulative::Places;
@@ -19,6 +20,7 @@ use std::ops::Range;
 use vicinal_filter::{Leaf, Like, Set, Test};
 use vicinal_types::{Bitmap, ScalarType};
 
+pub use leading::Leading;
 pub use spread::Spread;
 
 /// If more than one in this many rows is a candidate, scanning all strings in order is faster.
@@ -118,6 +120,11 @@ impl ScalarIndex {
     /// Rows of the column.
     pub fn row_count(&self) -> usize {
         self.parts.rows
+    }
+
+    /// About the bytes of an order that was built in memory.
+    pub fn order_bytes(&self) -> usize {
+        size_of_val(&self.parts.places[..]) + size_of_val(&self.parts.cumulative.words[..])
     }
 
     /// How many different values there are, or items of arrays, if it has a key for each.

@@ -14,7 +14,8 @@
 //! | [places](PlaceIndex) | a tree of the points of two coordinates, in memory | 20 a row | distances from a place |
 //!
 //! Bitmap and sorted indexes use 2 extra bytes per row so that ranges of any width take the same
-//! time. These hold a bitmap of the rows before each sixteenth of the order.
+//! time. These hold a bitmap of the rows before each sixteenth of the order. These two kinds also
+//! find the [first rows](ScalarIndex::leading) in the order of their column.
 //!
 //! # Invariants
 //! * Values are not stored again, except by an index of paths or places. The others read those of their column.
@@ -62,7 +63,7 @@ mod words;
 
 pub use choose::{AUTO_ROWS_MIN, BITMAP_VALUES_MAX, Profile, choose};
 pub use error::{BuildError, OpenError};
-pub use index::{ScalarIndex, Spread};
+pub use index::{Leading, ScalarIndex, Spread};
 pub use kind::Kind;
 pub use paths::{PathIndex, PathSummary};
 pub use places::PlaceIndex;

@@ -26,7 +26,12 @@ impl<'a> Order<'a> {
     }
 
     pub(crate) fn key(&self, at: usize) -> Key<'a> {
-        self.values.key(self.places.map_or(at, |places| places[at] as usize))
+        self.values.key(self.position(at))
+    }
+
+    /// Where the value of a place stands in the column.
+    pub(crate) fn position(&self, at: usize) -> usize {
+        self.places.map_or(at, |places| places[at] as usize)
     }
 
     /// The first place from `from` on whose key is not below.

@@ -88,6 +88,19 @@ impl Postings {
         self.containers(keys).map(|container| container.count).sum()
     }
 
+    /// Calls `visit` with each row of a key.
+    pub(crate) fn visit(&self, key: usize, mut visit: impl FnMut(u32)) {
+        for container in self.containers(key..key + 1) {
+            let first = container.chunk * CONTAINER_WORDS * 64;
+            let first = u32::try_from(first).expect("rows have 32 bits");
+            if container.is_listed() {
+                self.list(container).for_each(|low| visit(first + u32::from(low)));
+            } else {
+                crate::words::rows(self.bits_of(container)).for_each(|low| visit(first + low));
+            }
+        }
+    }
+
     /// Merges the rows of a range of keys into a bitmap.
     pub(crate) fn merge(&self, keys: Range<usize>, how: Merge, words: &mut [u64]) {
         match how {

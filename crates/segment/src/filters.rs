@@ -4,18 +4,22 @@ mod cache;
 mod ids;
 mod indexed;
 mod keys;
+mod leading;
 mod missing;
+mod passing;
 mod places;
 mod words;
 
 pub use cache::{FilterCache, FilterKey};
 pub use keys::{filter_of_keys, fixed_keys, without_keys};
+pub use leading::{AgainstCursor, OrderedPage};
+pub use passing::{Known, Passing};
 
 use crate::columns;
 use crate::fetch::{Source, by_block, fetch_scalars};
 use crate::memory::{MemoryView, PlacedChunk};
 use crate::rows::Rows;
-use crate::sealed::{FilterHistory, PartialIndex, SealedView};
+use crate::sealed::SealedView;
 use crate::view::{SegmentView, View};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef, BooleanArray};
@@ -31,8 +35,7 @@ use vicinal_filter::{
     Places, RowFilter, watched,
 };
 use vicinal_types::{
-    Bitmap, Cancel, Column, ColumnId, ColumnType, Density, Error, Result, ScalarType, Schema,
-    TenantKey,
+    Bitmap, Cancel, Column, ColumnId, ColumnType, Error, Result, ScalarType, Schema, TenantKey,
 };
 
 /// Bytes of a text or document up to which the estimates of a filter hold.
@@ -64,45 +67,6 @@ pub struct CompiledFilter {
     keys: Option<Vec<TenantKey>>,
     /// Whether it has built its one piece of an index of places.
     has_built: AtomicBool,
-}
-
-/// The rows of a segment that may be found: not deleted, and passing the filter.
-#[derive(Clone, Debug, Default)]
-pub struct Passing {
-    /// `None` means all rows. The bitmap may be longer than the segment.
-    pub rows: Option<Arc<Bitmap>>,
-    /// How many they are.
-    pub count: u64,
-    /// How they stand.
-    pub density: Density,
-    /// Statistics of searches among these rows, if the filter result is cached.
-    pub found: Option<Arc<FilterHistory>>,
-    /// An index of only these rows, to be searched instead of the segment's.
-    pub partial: Option<Arc<PartialIndex>>,
-}
-
-/// The rows that pass, and the statistics of searches among them.
-pub type Known = (Arc<Bitmap>, Option<Arc<FilterHistory>>);
-
-impl Passing {
-    /// All rows that are not deleted.
-    pub fn live(segment: &SegmentView) -> Self {
-        let (live, rows) = match segment {
-            SegmentView::Memory(memory) => (&memory.live, memory.row_count),
-            SegmentView::Sealed(sealed) => (&sealed.live, sealed.file.rows.len()),
-        };
-        let density = Density::strewn(segment.live_count(), rows.into());
-        Self { rows: live.clone(), count: density.count, density, ..Self::default() }
-    }
-
-    /// The rows of a set.
-    pub fn some(rows: Arc<Bitmap>, found: Option<Arc<FilterHistory>>) -> Self {
-        let density = match &found {
-            Some(found) => found.density_of(&rows),
-            None => rows.density(),
-        };
-        Self { rows: Some(rows), count: density.count, density, found, ..Self::default() }
-    }
 }
 
 impl fmt::Debug for CompiledFilter {

@@ -15,7 +15,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 use vicinal_index::Vectors;
-use vicinal_types::{ColumnId, Schema, Version};
+use vicinal_types::{ColumnId, ScalarType, Schema, Version};
 
 /// Rows of one segment, or a part of them; all columns have one length.
 #[derive(Clone, Debug)]
@@ -74,6 +74,11 @@ impl Rows {
     /// Whether there are no rows.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// The type of the ids.
+    pub(crate) fn id_type(&self) -> ScalarType {
+        if self.ids.data_type().is_integer() { ScalarType::Int64 } else { ScalarType::String }
     }
 
     /// The vectors of a column. There are none if it is null in all these rows, was dropped

@@ -2,6 +2,7 @@
 //! it, and which of its rows are deleted.
 
 mod format;
+mod id_order;
 mod index;
 mod part;
 mod residence;
@@ -26,6 +27,7 @@ use arrow_array::cast::AsArray;
 use arrow_array::types::Int64Type;
 use arrow_array::{Array as _, ArrayRef};
 use arrow_buffer::ScalarBuffer;
+use id_order::IdOrder;
 use runs::{Tenancy, Window};
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
@@ -68,6 +70,9 @@ pub struct SegmentFile {
     id_range: Option<RangeInclusive<i64>>,
     /// Whether the ids are integers in ascending order.
     ids_ascend: bool,
+    /// Whether each is one above the one before, so that it tells its row.
+    ids_are_consecutive: bool,
+    id_order: IdOrder,
     /// The size of the file.
     pub file_bytes: u64,
     /// Bytes of each column, in the file or in the pack.
@@ -148,6 +153,8 @@ impl SegmentFile {
         let numbers = rows.ids.as_primitive_opt::<Int64Type>().map(|ids| ids.values());
         let id_range = numbers.and_then(|ids| Some(*ids.iter().min()?..=*ids.iter().max()?));
         let ids_ascend = numbers.is_some_and(|ids| ids.is_sorted());
+        let ids_are_consecutive =
+            numbers.is_some_and(|ids| ids.is_sorted_by(|a, b| a.checked_add(1) == Some(*b)));
         let (file_bytes, mut column_bytes) = (file.bytes_len(), format::column_bytes(&file));
         column_bytes.extend(rows.far.iter().flat_map(|far| &far.column_bytes));
         let (sizes, home) = (ColumnSizes::of(&rows), OnceLock::new());
@@ -160,6 +167,8 @@ impl SegmentFile {
             postings: Shelf::default(),
             id_range,
             ids_ascend,
+            ids_are_consecutive,
+            id_order: IdOrder::default(),
             file_bytes,
             column_bytes,
             sizes,
@@ -251,6 +260,14 @@ impl SegmentFile {
     /// several take each step together, and their waits overlap.
     pub(crate) fn rows_of_ids(&self, ids: &mut dyn Iterator<Item = IdRef<'_>>) -> Bitmap {
         let mut found = Bitmap::new(self.rows.len() as usize);
+        if let Some(range) = self.id_range.as_ref().filter(|_| self.ids_are_consecutive) {
+            let place = |id| match id {
+                IdRef::Int(id) if range.contains(&id) => u32::try_from(id - range.start()).ok(),
+                IdRef::Int(_) | IdRef::Str(_) => None,
+            };
+            ids.filter_map(place).for_each(|row| _ = found.insert(row));
+            return found;
+        }
         let hashes = &self.ids().hashes[..];
         loop {
             let hashed = Vec::from_iter(ids.take(IDS_TOGETHER).map(|id| (id, id.hash())));
@@ -441,12 +458,14 @@ impl SealedView {
         self.indexes.iter().map(|index| index.copied_bytes()).sum()
     }
 
-    /// Bytes of the interim structures: rows that stayed in memory, codes, lists and postings.
+    /// Bytes of the interim structures: rows that stayed in memory, codes, lists, postings and the order of ids.
     pub fn interim_bytes(&self) -> u64 {
         let rows = self.retained.as_ref().map_or(0, |retained| retained.bytes() as u64);
         let codes = self.file.rows.vectors.iter().map(|(_, part)| part.made_bytes() as u64);
         let lists = self.indexes.iter().map(|index| index.interim_bytes());
-        rows + codes.chain(lists).sum::<u64>() + self.file.postings.memory_bytes() as u64
+        let id_order = self.file.id_order().map_or(0, ScalarIndex::order_bytes);
+        let of_reads = self.file.postings.memory_bytes() + id_order;
+        rows + codes.chain(lists).sum::<u64>() + of_reads as u64
     }
 
     /// The index of a scalar column, if it has one.

@@ -278,14 +278,34 @@ impl Bitmap {
 
     /// The rows of the set, ascending.
     pub fn iter(&self) -> impl Iterator<Item = u32> + '_ {
-        (0u32..).zip(&self.words).flat_map(|(at, &word)| {
-            let mut rest = word;
-            std::iter::from_fn(move || {
-                let bit = (rest != 0).then(|| rest.trailing_zeros())?;
-                rest &= rest - 1;
-                Some(at * 64 + bit)
-            })
+        self.iter_in(0..u32::MAX)
+    }
+
+    /// The rows of the set within a range, ascending. Empty stretches are passed over at the speed of memory.
+    #[inline]
+    pub fn iter_in(&self, rows: Range<u32>) -> impl Iterator<Item = u32> + '_ {
+        let words = &self.words[..self.words.len().min(rows.end.div_ceil(64) as usize)];
+        let mut at = rows.start as usize / 64;
+        let mut rest = words.get(at).map_or(0, |word| word & u64::MAX << (rows.start % 64));
+        std::iter::from_fn(move || {
+            if rest == 0 {
+                at += 1 + Self::first_filled(words.get(at + 1..)?)?;
+                rest = words[at];
+            }
+            let row = u32::try_from(at * 64).ok()? + rest.trailing_zeros();
+            rest &= rest - 1;
+            Some(row).filter(|row| *row < rows.end)
         })
+    }
+
+    /// The position of the first word that has a row.
+    #[inline]
+    fn first_filled(words: &[u64]) -> Option<usize> {
+        if *words.first()? != 0 {
+            return Some(0);
+        }
+        let (at, run) = Self::runs(words).next()?;
+        Some(at + run.iter().position(|word| *word != 0)?)
     }
 }
 
@@ -333,6 +353,19 @@ mod tests {
         assert_eq!(density, Density { count: 98, blocks: 2, alone: 12 });
         assert_eq!(Density::strewn(98, 1_000), Density { count: 98, blocks: 0, alone: 98 });
         assert_eq!(Density::strewn(400, 1_000), Density { count: 400, blocks: 16, alone: 0 });
+    }
+
+    #[test]
+    fn a_range_gives_the_rows_within_its_ends() {
+        let all = [0, 63, 64, 130, 1_300, 1_301, 2_047, 2_099];
+        let mut set = Bitmap::new(2_100);
+        all.into_iter().for_each(|row| assert!(set.insert(row)));
+        assert!(set.iter().eq(all));
+        let ends = Vec::from_iter(all.iter().flat_map(|row| [*row, row + 1]).chain([700, 9_000]));
+        for rows in ends.iter().flat_map(|start| ends.iter().map(|end| *start..*end)) {
+            let within = all.into_iter().filter(|row| rows.contains(row));
+            assert!(set.iter_in(rows.clone()).eq(within), "{rows:?}");
+        }
     }
 
     #[test]

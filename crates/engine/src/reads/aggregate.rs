@@ -253,9 +253,8 @@ impl<'a> Pass<'a> {
     /// Adds the rows of a block that pass the filter. The block starts at `first_row` in its
     /// segment.
     fn block(&mut self, rows: &Rows, first_row: u32, passing: &Passing) -> Result<()> {
-        let passing = passing.rows.as_deref();
-        let passes = |row: &u32| passing.is_none_or(|passing| passing.contains(first_row + *row));
-        let mut left = (0..rows.len()).filter(passes);
+        let mut left =
+            passing.rows_in(first_row..first_row + rows.len()).map(|row| row - first_row);
         let mut waiting = Vec::new();
         loop {
             self.cancel.check()?;

@@ -190,13 +190,19 @@ impl Pager {
         let segments = (from.segment..self.passing.len()).filter(|at| self.passing[*at].count > 0);
         segments.flat_map(move |segment| {
             let first = if segment == from.segment { from.position } else { 0 };
-            let (of, passing) =
-                (&reading.view.segments[segment], self.passing[segment].rows.as_deref());
-            let row =
-                move |position: u32| of.far().map_or(position, |far| far.stored_row(position));
-            let rows = (first..of.row_count())
-                .map(move |position| (ExportPlace { segment, position }, row(position)));
-            rows.filter(move |(_, row)| passing.is_none_or(|rows| rows.contains(*row)))
+            let of = &reading.view.segments[segment];
+            let passing = &self.passing[segment];
+            let positions = first..of.row_count();
+            let place = move |position| ExportPlace { segment, position };
+            // A pack has its rows in another order, and is read in that.
+            let (near, far) =
+                if of.far().is_some() { (0..0, positions) } else { (positions, 0..0) };
+            let far = far.filter_map(move |position| {
+                Some((place(position), of.far()?.stored_row(position)))
+            });
+            let passes = move |row| passing.rows.as_ref().is_none_or(|rows| rows.contains(row));
+            let near = passing.rows_in(near).map(move |row| (place(row), row));
+            near.chain(far.filter(move |(_, row)| passes(*row)))
         })
     }
 }

@@ -20,8 +20,9 @@ use vicinal_types::{Cancel, Error, Result, limits};
 /// Rows visited between two checks of the deadline.
 const ROWS_PER_LOOK: usize = 4_096;
 
-/// Rough time for a walk to pass over a row, and to put one on a page.
+/// Rough time for a walk to pass over a row, to hash the id of one, and to put one on a page.
 const PASSED_NANOS: u64 = 4;
+const HASHED_NANOS: u64 = 100;
 const FOUND_NANOS: u64 = 500;
 
 /// A row in the order of a walk: by the hash of its id, then by its name. The
@@ -314,6 +315,17 @@ fn next_stops<'a>(
     for (segment, segment_view) in reading.view.segments.iter().enumerate() {
         let passing = reading.passing(segment_view, cancel)?;
         let passes = |row| passing.rows.as_ref().is_none_or(|rows| rows.contains(row));
+        if are_few(passing.count, segment_view, limit) {
+            for (count, row) in passing.rows_in(0..segment_view.row_count()).enumerate() {
+                if count % ROWS_PER_LOOK == 0 {
+                    cancel.check()?;
+                }
+                let (rows, at) = source(&reading.view, segment, row);
+                let name = rows.name(at);
+                first.offer(Stop { hash: name.id.hash(), name, segment, row });
+            }
+            continue;
+        }
         match segment_view {
             SegmentView::Sealed(sealed) => {
                 let from = after.map_or(0, |(hash, _)| hash);
@@ -343,6 +355,17 @@ fn next_stops<'a>(
         }
     }
     Ok(first.stops.into_sorted())
+}
+
+/// Whether hashing the ids of the rows that pass is faster than a walk by the stored hashes. In memory that walk
+/// passes all rows, and in a file as many as it takes to fill a page.
+fn are_few(passing: u64, segment: &SegmentView, limit: usize) -> bool {
+    let rows = u64::from(segment.row_count());
+    let passed = match segment {
+        SegmentView::Sealed(_) => rows.min(limit as u64 * rows / passing.max(1)),
+        SegmentView::Memory(_) => rows,
+    };
+    passing * HASHED_NANOS < passed * PASSED_NANOS
 }
 
 /// Collects the first stops after a cursor.

@@ -5,6 +5,7 @@ mod data;
 mod deletes;
 mod groups;
 mod items;
+mod leading;
 mod orders;
 mod pages;
 mod places;

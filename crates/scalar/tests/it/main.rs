@@ -4,5 +4,6 @@ mod agreement;
 mod choice;
 mod columns;
 mod hostile;
+mod leading;
 mod paths;
 mod places;

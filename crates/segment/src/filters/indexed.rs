@@ -46,7 +46,8 @@ impl<'a> IndexedRows<'a> {
     /// Whether an index that is there finds the rows of a test without looking at many values.
     pub(super) fn is_answered(self, leaf: &Leaf) -> bool {
         if let (Self::Sealed(sealed), ColumnRef::Id) = (self, leaf.column) {
-            return ids::is_answered(&sealed.file, &leaf.test);
+            return ids::is_answered(&sealed.file, &leaf.test)
+                || sealed.file.id_order().is_some_and(|order| order.answers_quickly(leaf));
         }
         let index = self.index(leaf.column).and_then(BuiltScalar::values);
         matches!(leaf.column, ColumnRef::Words(_))
@@ -66,7 +67,8 @@ impl<'a> IndexedRows<'a> {
 
     pub(super) fn answer(self, leaf: &Leaf) -> Option<Bitmap> {
         if let (Self::Sealed(sealed), ColumnRef::Id) = (self, leaf.column) {
-            return ids::answer(&sealed.file, &leaf.test);
+            let by_order = || sealed.file.id_order()?.answer(leaf);
+            return ids::answer(&sealed.file, &leaf.test).or_else(by_order);
         }
         self.build(leaf.column, leaf.scalar)?.values()?.answer(leaf)
     }
@@ -84,7 +86,7 @@ impl<'a> IndexedRows<'a> {
     }
 
     /// The index of a column. That of a chunk is built if it is missing.
-    fn build(self, column: ColumnRef, scalar: ScalarType) -> Option<&'a BuiltScalar> {
+    pub(super) fn build(self, column: ColumnRef, scalar: ScalarType) -> Option<&'a BuiltScalar> {
         match (self, self.declared(column)) {
             (Self::Chunk(chunk, _), Some(declared)) => {
                 chunk.indexes.build(&chunk.rows, (column, scalar), declared)

@@ -1,6 +1,6 @@
 //! The runs of a file whose rows are sorted by a shard key, and windows on them.
 
-use super::SegmentFile;
+use super::{IdOrder, SegmentFile};
 use crate::columns::IdRef;
 use crate::names::key_ref;
 use crate::postings::{Made, Recipe, Shelf, Slice};
@@ -129,6 +129,8 @@ impl SegmentFile {
             ids: OnceLock::new(),
             id_range: None,
             ids_ascend: false,
+            ids_are_consecutive: false,
+            id_order: IdOrder::default(),
             column_bytes: Vec::new(),
             sizes: ColumnSizes::default(),
             home: OnceLock::new(),

@@ -1,8 +1,8 @@
 //! Walks over rows in the order of a column or of their ids.
 //!
-//! A page holds the first rows after the previous page. Only one page's worth of the passing rows
-//! is kept. The walk's position is a value and an id, so rows may be written between pages.
-//! Unchanged rows come exactly once.
+//! A page holds the first rows after the previous page. The column's index rules out most of the passing rows,
+//! and only one page's worth of the others is kept. The walk's position is a value and an id, so rows may
+//! be written between pages. Unchanged rows come exactly once.
 
 use super::{Frame, Stops};
 use crate::paging::cursor::{self, decode_name, encode_name};
@@ -13,8 +13,9 @@ use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array as _, ArrayRef};
 use std::cmp::{Ordering, Reverse};
+use std::sync::Arc;
 use vicinal_segment::columns::{self, IdRef, id_ref};
-use vicinal_segment::{NameRef, Passing, RowName, Rows, SegmentView};
+use vicinal_segment::{NameRef, OrderedPage, Passing, RowName, Rows};
 use vicinal_types::{Cancel, Column, Error, Result, ScalarType, Schema};
 
 /// Rows visited between two checks of the clock.
@@ -103,24 +104,21 @@ impl<'a> Order<'a> {
         let after = cursor.as_ref().map(|cursor| (self.rank_of(cursor), cursor.name.borrowed()));
         // One row more than asked for tells whether there is another page.
         let mut first = FirstStops { stops: TopN::new(frame.rows_max + 1), after };
+        let against = after
+            .map(|(last, _)| move |rows: &Rows, row: u32| Ok(self.ranks(rows)(row).cmp(&last)));
+        let page = OrderedPage {
+            column: self.by.as_ref().map(|by| by.column),
+            descends: self.direction == Direction::Descending,
+            rows_max: frame.rows_max + 1,
+            text_bytes: usize::MAX,
+            against_cursor: against.as_ref().map(|against| against as _),
+        };
         for (segment, segment_view) in frame.reading.view.segments.iter().enumerate() {
             let passing = frame.reading.passing(segment_view, cancel)?;
-            match segment_view {
-                SegmentView::Sealed(sealed) => {
-                    self.offer(&mut first, &sealed.file.rows, segment, 0, &passing, cancel)?;
-                }
-                SegmentView::Memory(memory) => {
-                    for placed in &memory.chunks {
-                        self.offer(
-                            &mut first,
-                            &placed.chunk.rows,
-                            segment,
-                            placed.first_row,
-                            &passing,
-                            cancel,
-                        )?;
-                    }
-                }
+            let narrowed = page.narrow(segment_view, passing.rows.as_deref(), cancel)?;
+            let left = narrowed.map_or(passing, |rows| Passing::some(Arc::new(rows), None));
+            for (first_row, _, rows) in segment_view.shelves() {
+                self.offer(&mut first, rows, segment, first_row, &left, cancel)?;
             }
         }
         let stops = first.stops.into_sorted();
@@ -138,27 +136,30 @@ impl<'a> Order<'a> {
         passing: &Passing,
         cancel: &Cancel,
     ) -> Result<()> {
-        let passing = passing.rows.as_deref();
-        let passes = |row: &u32| passing.is_none_or(|passing| passing.contains(first_row + row));
+        let ranks = self.ranks(rows);
+        for (count, row) in passing.rows_in(first_row..first_row + rows.len()).enumerate() {
+            if count % BLOCK_ROWS == 0 {
+                cancel.check()?;
+            }
+            let rank = ranks(row - first_row);
+            if first.takes(rank) {
+                first.offer(Stop { rank, name: rows.name(row - first_row), segment, row });
+            }
+        }
+        Ok(())
+    }
+
+    /// The rank of each row of a block.
+    fn ranks<'v>(&'v self, rows: &'v Rows) -> impl Fn(u32) -> Rank<'v> {
         let values = self.by.as_ref().map(|by| match rows.scalars(by.column.id) {
             Some(values) => Ok((values, by.scalar)),
             None => Err(self.rank(&by.default, by.scalar, 0)),
         });
-        for (count, row) in (0..rows.len()).filter(passes).enumerate() {
-            if count % BLOCK_ROWS == 0 {
-                cancel.check()?;
-            }
-            let id = || id_ref(&rows.ids, row as usize);
-            let rank = match values {
-                None => self.id(id()),
-                Some(Ok((values, scalar))) => self.rank(values, scalar, row as usize),
-                Some(Err(constant)) => constant,
-            };
-            if first.takes(rank) {
-                first.offer(Stop { rank, name: rows.name(row), segment, row: first_row + row });
-            }
+        move |row| match values {
+            None => self.id(id_ref(&rows.ids, row as usize)),
+            Some(Ok((values, scalar))) => self.rank(values, scalar, row as usize),
+            Some(Err(constant)) => constant,
         }
-        Ok(())
     }
 
     fn rank<'v>(&self, values: &'v ArrayRef, scalar: ScalarType, row: usize) -> Rank<'v> {

@@ -1,15 +1,18 @@
 //! Finds the first matches in the order of some keys.
 //!
-//! A key is computed only for the rows that the keys before it have not ruled out.
+//! A key is computed only for the rows that the keys before it have not ruled out. If the first key is a column,
+//! its index rules out most rows before that.
 
+use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::ops::Range;
 
 use parking_lot::Mutex;
 use vicinal_filter::{ColumnRef, Columns, OrderKey, watched};
 use vicinal_postings::{Asked, TextQuery};
-use vicinal_segment::{NameRef, Passing, Rows, SearchMemory, Slices, columns};
-use vicinal_types::{Bitmap, Result};
+use vicinal_segment::{NameRef, OrderedPage, Passing, Rows, SearchMemory, Slices, columns};
+use vicinal_types::limits::ORDER_TEXT_BYTES_MAX;
+use vicinal_types::{Bitmap, Cancel, Result};
 
 use super::Job;
 use super::formula::unanswered;
@@ -131,6 +134,9 @@ impl Job<'_> {
         keys: &[OrderKey],
         scores: Scores<'_>,
     ) -> Result<Vec<Row>> {
+        self.until().check()?;
+        let narrowed = keys.first().map(|key| self.narrow(at, matches, key)).transpose()?.flatten();
+        let matches = narrowed.as_ref().unwrap_or(matches);
         let mut walk = Walk {
             job: self,
             keys,
@@ -144,7 +150,10 @@ impl Job<'_> {
         for (first, _, rows) in self.view.segments[at].shelves() {
             for start in (0..rows.len()).step_by(window_rows as usize) {
                 let window = start..rows.len().min(start + window_rows);
-                walk.window(rows, first, &window, &matches.cut(first + start, window.end - start))?;
+                if matches.iter_in(first + window.start..first + window.end).next().is_some() {
+                    let own = matches.cut(first + start, window.end - start);
+                    walk.window(rows, first, &window, &own)?;
+                }
             }
         }
         let mut first = walk.first.into_sorted();
@@ -156,6 +165,43 @@ impl Job<'_> {
             row
         };
         Ok(first.into_iter().zip(scores).map(row).collect())
+    }
+
+    /// What ends the work on an order.
+    fn until(&self) -> Cancel {
+        let is_late = self.part.forest.common.partial_ok && self.task.work.is_by_id();
+        if is_late { self.overtime() } else { self.part.cancel.clone() }
+    }
+
+    /// The matches of a segment that may come first by a key, if an index tells that.
+    fn narrow(&self, at: usize, matches: &Bitmap, key: &OrderKey) -> Result<Option<Bitmap>> {
+        let columns = self.part.live.info.spec.schema.columns();
+        let column = match key.plain_column() {
+            Some(ColumnRef::Id) => None,
+            Some(ColumnRef::Column(id)) => {
+                Some(columns.iter().find(|of| of.id == id).ok_or_else(format::unfit)?)
+            }
+            Some(ColumnRef::Words(_)) | None => return Ok(None),
+        };
+        let cursor = self.part.forest.cursor().and_then(|cursor| cursor.key.as_ref());
+        let against = cursor.map(|cursor| {
+            move |rows: &Rows, row: u32| -> Result<Ordering> {
+                let values = self.values_of(key, rows, &(row..row + 1))?;
+                let mut own = Vec::new();
+                let only = std::iter::once((0, &mut own));
+                key.append(&values, &[Vec::new()], only).map_err(unanswered)?;
+                // The cursor goes on with the later keys.
+                Ok(own[..].cmp(&cursor[..own.len().min(cursor.len())]))
+            }
+        });
+        let page = OrderedPage {
+            column,
+            descends: key.descends(),
+            rows_max: self.depth,
+            text_bytes: ORDER_TEXT_BYTES_MAX,
+            against_cursor: against.as_ref().map(|against| against as _),
+        };
+        page.narrow(&self.view.segments[at], Some(matches), &self.until())
     }
 
     /// The values that a key reads in some rows of a block.
@@ -190,8 +236,7 @@ impl<'a> Walk<'a> {
         matches: &Bitmap,
     ) -> Result<()> {
         let (job, mut count) = (self.job, matches.count());
-        let is_late = job.part.forest.common.partial_ok && job.task.work.is_by_id();
-        let until = if is_late { job.overtime() } else { job.part.cancel.clone() };
+        let until = job.until();
         until.check()?;
         self.batch.resize_with(count.max(self.batch.len()), Default::default);
         for ((row, key), found) in self.batch.iter_mut().zip(matches.iter()) {
