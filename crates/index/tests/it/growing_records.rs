@@ -283,3 +283,31 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn long_rows_that_come_late_are_found_from_other_topics() {
+    const DIM: usize = 64;
+    const ROWS: u32 = 6_150;
+    let mut random = Random(4);
+    // The two topics spread in different dimensions.
+    let mut drawn = |count: usize, topic: usize, length: f32| {
+        let spread = |at: usize| if at % 2 == topic { length } else { 0.25 * length };
+        Vec::from_iter((0..count * DIM).map(|at| spread(at) * random.normal()))
+    };
+    let kind = VectorType::new(64, ElementType::F32, Metric::InnerProduct).expect("a right type");
+    let rows = [drawn(3_000, 0, 1.0), drawn(3_000, 1, 1.0), drawn(150, 0, 4.0)];
+    let vectors = store(kind, &rows.concat());
+    let queries = store(kind, &drawn(300, 1, 1.0));
+    let graph = grown(&vectors);
+    let best = |query| exact(&vectors, query, 1, None)[0].row;
+    let all = (0..queries.len()).map(|at| queries.row(at));
+    let of_long = Vec::from_iter(all.filter(|query| best(query) >= 6_000));
+    let first =
+        |query| search(&graph, &vectors, ROWS, query, &Search::new(10, 16)).neighbors[0].row;
+    let found = of_long.iter().filter(|query| first(query) == best(query)).count();
+    assert!(
+        of_long.len() > 80 && found * 100 >= 95 * of_long.len(),
+        "{found} of {}",
+        of_long.len()
+    );
+}

@@ -14,6 +14,7 @@
 
 mod frame;
 mod insert;
+mod longest;
 mod slots;
 
 use super::chains::Chains;
@@ -34,8 +35,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use vicinal_distance::{kernels, prefetch_far};
 use vicinal_types::{Cancel, ElementType, GraphParams, Stopped};
 
-/// Blocks of landmarks at most.
+/// Blocks of random landmarks at most, and of the longest rows.
 const LANDMARK_BLOCKS: usize = landmarks::COUNT_MAX / LANES;
+const LONG_BLOCKS: usize = longest::COUNT_MAX / LANES;
 
 /// Rows compared between two deadline checks.
 const SCANNED_PER_CHECK: u32 = 512;
@@ -49,7 +51,7 @@ const SCANNED_PER_VERTEX: u64 = 4;
 pub struct GrowingRecords {
     params: GraphParams,
     frame: Frame,
-    /// The record of every row, then blocks of landmarks.
+    /// The record of every row, then blocks of random landmarks, then those of the longest rows.
     slots: Slots,
     chains: Chains,
     /// All rows below this number are inserted.
@@ -107,7 +109,7 @@ impl GrowingRecords {
             return Err(IndexError::BinaryLists);
         }
         let frame = Frame::new(params, sample);
-        let places = capacity as usize + LANDMARK_BLOCKS;
+        let places = capacity as usize + LANDMARK_BLOCKS + LONG_BLOCKS;
         Ok(Self {
             params,
             slots: Slots::new(frame.layout.bytes, places),
@@ -297,15 +299,17 @@ impl GrowingRecords {
         scratch.judge(Contrast { usual, ..frame.contrast }, &reach);
         scratch.stored.resize(frame.stored.row_bytes(), 0);
         stored::convert(frame.kind, query, frame.stored, &mut scratch.stored);
-        let blocks = (self.capacity()..).take(LANDMARK_BLOCKS);
-        let blocks = blocks
-            .map_while(|place| reading.get(place))
-            .map(|block| frame.landmarks.block(block, 0));
         let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
-        let near = landmarks::nearest(blocks, kernels, &scratch.query, passes);
+        let near =
+            [0..LANDMARK_BLOCKS, LANDMARK_BLOCKS..LANDMARK_BLOCKS + LONG_BLOCKS].map(|some| {
+                let places = (self.capacity()..).skip(some.start).take(some.len());
+                let blocks = places.map_while(|place| reading.get(place));
+                let blocks = blocks.map(|block| frame.landmarks.block(block, 0));
+                landmarks::nearest(blocks, kernels, &scratch.query, passes)
+            });
         // Offer the root too, since every vertex is reachable from it. Nearer candidates displace
         // it.
-        for (key, vertex) in near.into_iter().chain([(f32::MAX, 0)]) {
+        for (key, vertex) in near.into_iter().flatten().chain([(f32::MAX, 0)]) {
             if key < f32::INFINITY && vertex < vertices {
                 scratch.offer(kernels, key, vertex);
             }

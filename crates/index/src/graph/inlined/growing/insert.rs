@@ -11,6 +11,7 @@
 //! A record changes by one link at a time, so only one of its codes is recomputed.
 
 use super::frame::Frame;
+use super::longest::Longest;
 use super::slots::Writer;
 use super::{GrowingRecords, Visible};
 use crate::graph::inlined::contrast::SAMPLE_ROWS;
@@ -66,6 +67,7 @@ pub(super) struct Inserter {
     /// The new row and its chosen neighbours, rotated.
     rotated: Vec<f32>,
     lanes: LaneScratch,
+    longest: Longest,
 }
 
 /// The row being inserted.
@@ -74,6 +76,8 @@ struct New<'a> {
     point: Point<'a>,
     /// The centre of the row and its nearest neighbours.
     centre: &'a [f32],
+    /// Its place among the longest rows, if it is one.
+    among_longest: Option<usize>,
 }
 
 impl Inserter {
@@ -105,7 +109,7 @@ impl Inserter {
             return Ok(());
         }
         self.choose(graph, new);
-        self.link(graph, new)?;
+        self.link(graph, new, row(new))?;
         graph.slots.reclaim(&mut self.writer);
         self.note_contrast(graph);
         Ok(())
@@ -196,7 +200,7 @@ impl Inserter {
     }
 
     /// Writes a row's record, then adds links to it in its neighbours' records.
-    fn link(&mut self, graph: &GrowingRecords, row: u32) -> Result<(), IndexError> {
+    fn link(&mut self, graph: &GrowingRecords, row: u32, bytes: &[u8]) -> Result<(), IndexError> {
         let (frame, chosen) = (&graph.frame, std::mem::take(&mut self.chosen));
         let dim = frame.origin.rotation.rotated_dim();
         let mut rotated = std::mem::take(&mut self.rotated);
@@ -214,7 +218,9 @@ impl Inserter {
         near.sort_unstable_by_key(|(link, _)| **link);
         let mut centre = Vec::new();
         centre_of(point.rotated, near.iter().map(|(_, other)| other.rotated), &mut centre);
-        let linked = self.link_to(graph, &New { row, point, centre: &centre }, &chosen, others);
+        let new =
+            New { row, point, centre: &centre, among_longest: self.longest.admit(frame, bytes) };
+        let linked = self.link_to(graph, &new, &chosen, others);
         (self.chosen, self.rotated) = (chosen, rotated);
         linked
     }
@@ -249,7 +255,8 @@ impl Inserter {
                 }
             };
         self.vertices += 1;
-        self.put_landmark(graph, new)
+        let numbers = [self.draw_landmark(graph, new), new.among_longest.map(|at| COUNT_MAX + at)];
+        numbers.into_iter().flatten().try_for_each(|number| self.put_landmark(graph, new, number))
     }
 
     fn put_record(
@@ -379,17 +386,24 @@ impl Inserter {
     /// Decides whether a row becomes a landmark. At first, rows are picked at a fixed interval.
     /// Later, all rows so far have equal chances, so landmarks stay evenly spread. The root always
     /// stays a landmark.
-    fn put_landmark(&mut self, graph: &GrowingRecords, new: &New<'_>) -> Result<(), IndexError> {
+    fn draw_landmark(&self, graph: &GrowingRecords, new: &New<'_>) -> Option<usize> {
         let first = (self.vertices as usize - 1) / VERTICES_PER_LANDMARK;
-        let number = if first < COUNT_MAX {
+        if first < COUNT_MAX {
             (self.vertices as usize % VERTICES_PER_LANDMARK == 1).then_some(first)
         } else {
             #[expect(clippy::cast_possible_truncation, reason = "below the vertices")]
             let drawn = (mix(mix(graph.params.seed) ^ u64::from(new.row))
                 % u64::from(self.vertices)) as usize;
             (1..COUNT_MAX).contains(&drawn).then_some(drawn)
-        };
-        let Some(number) = number else { return Ok(()) };
+        }
+    }
+
+    fn put_landmark(
+        &mut self,
+        graph: &GrowingRecords,
+        new: &New<'_>,
+        number: usize,
+    ) -> Result<(), IndexError> {
         #[expect(clippy::cast_possible_truncation, reason = "a few blocks")]
         let place = graph.capacity() + (number / LANES) as u32;
         let (frame, lanes, metric) = (&graph.frame, &mut self.lanes, graph.frame.kind.metric());
