@@ -18,10 +18,11 @@ pub async fn wait(collection: &Collection) -> Result<(), Failure> {
     let bar = output::bar(0, "indexing");
     let written = Notify::new();
     let hurrying = async {
+        hurry(collection).await?;
         if !may_move {
             written.notified().await;
         }
-        hurry(collection).await
+        Ok(())
     };
     let outcome = tokio::select! {
         outcome = watch(collection, &bar, &written) => outcome,
@@ -31,8 +32,8 @@ pub async fn wait(collection: &Collection) -> Result<(), Failure> {
     outcome
 }
 
-/// Only a flush makes segments move before they are due, and tells why one cannot. It also ends while others
-/// write, whereas a collection with growing rows is never fully indexed.
+/// Only a flush ends a load and makes segments move before they are due, and tells why one cannot. It also ends
+/// while others write, whereas a collection with growing rows is never fully indexed.
 async fn hurry(collection: &Collection) -> Result<(), Failure> {
     loop {
         match collection.flush(FlushUntil::Indexed).await {
