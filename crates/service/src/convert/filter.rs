@@ -1,7 +1,5 @@
 //! Filters, as a text or as a tree, with the values of their parameters.
 
-use std::cell::RefCell;
-use std::collections::VecDeque;
 use vicinal_api::v1;
 use vicinal_api::v1::filter::Form;
 use vicinal_api::v1::{FilterOperator, expression, filter_value};
@@ -9,18 +7,13 @@ use vicinal_engine::RowFilter;
 use vicinal_filter::{Expression, FilterError, Node, Operator, Parameters, Value};
 use vicinal_types::{Error, Result, limits};
 
-/// A thread keeps so many parsed texts, of up to so many bytes.
-const RECENT_MAX: usize = 16;
-const RECENT_BYTES_MAX: usize = 512;
-
 /// Parses a filter. The engine checks it against the collection.
 ///
 /// # Errors
 /// `Invalid` if it is malformed, or past a limit.
 pub fn filter_in(mut filter: v1::Filter) -> Result<RowFilter> {
     let expression = match filter.form.take() {
-        Some(Form::Text(text)) if filter.parameters.is_empty() => Expression::parse(&text)?,
-        Some(Form::Text(text)) => recurring(&text)?,
+        Some(Form::Text(text)) => Expression::parse(&text)?,
         Some(Form::Tree(tree)) => {
             let mut nodes_left = limits::FILTER_TOKENS_MAX;
             Expression::new(node_in(tree, &mut nodes_left)?)?
@@ -34,23 +27,6 @@ pub fn filter_in(mut filter: v1::Filter) -> Result<RowFilter> {
     let filter = RowFilter { expression, parameters: parameters_in(filter, "filter")? };
     filter.check_uses()?;
     Ok(filter)
-}
-
-/// Parses a text with parameters. Applications send the same few again and again, with other values.
-fn recurring(text: &str) -> Result<Expression, FilterError> {
-    thread_local!(static RECENT: RefCell<VecDeque<Expression>> = RefCell::default());
-    if text.len() > RECENT_BYTES_MAX {
-        return Expression::parse(text);
-    }
-    RECENT.with_borrow_mut(|recent| {
-        if let Some(known) = recent.iter().find(|known| known.text() == text) {
-            return Ok(known.clone());
-        }
-        let parsed = Expression::parse(text)?;
-        recent.truncate(RECENT_MAX - 1);
-        recent.push_front(parsed.clone());
-        Ok(parsed)
-    })
 }
 
 /// Parses the expression of a formula.
@@ -190,21 +166,4 @@ fn operator_of(operator: FilterOperator) -> Option<Operator> {
         FilterOperator::Upper => Operator::Upper,
         FilterOperator::Ilike => Operator::Ilike,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_text_is_parsed_again_only_after_many_others() {
-        let parsed = |number: usize| recurring(&format!("a = {{b}} + {number}")).unwrap();
-        let first = parsed(0);
-        assert_eq!(first, Expression::parse("a = {b} + 0").unwrap());
-        assert!((1..RECENT_MAX).all(|number| parsed(number) != first));
-        assert!(recurring("a = {").is_err());
-        assert!(std::ptr::eq(parsed(0).root(), first.root()));
-        assert_ne!(parsed(RECENT_MAX), first);
-        assert!(!std::ptr::eq(parsed(0).root(), first.root()));
-    }
 }
