@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use vicinal_engine::{Recovery, Survey};
 use vicinal_storage::Disk;
-use vicinal_types::{CollectionSpec, ErrorKind};
+use vicinal_types::{Clock as _, CollectionSpec, ErrorKind, SystemClock};
 
 #[test]
 fn all_nodes_and_a_lone_survivor_have_the_same_notes_and_names_but_never_the_same_ids() {
@@ -44,6 +44,9 @@ fn all_nodes_and_a_lone_survivor_have_the_same_notes_and_names_but_never_the_sam
     cluster.wait_rows(3, &rows);
     assert_eq!(notes(&survivor, NAME), (2, b"won".to_vec()));
     assert_eq!(survivor.database("empty").expect("it is there").notes.bytes(), b"kept");
+    // Each millisecond has 2^18 ids, so the three large blocks reach 12 ms ahead. No real recovery is that quick.
+    let taken = blocks.iter().map(|block| block.end).max().expect("four blocks").cast_unsigned();
+    until("the clock has passed all blocks", || (SystemClock.unix_micros() / 1_000) << 18 >= taken);
     until("the survivor leads", || survivor.reserve_ids(9).map(|it| blocks.push(it)).is_ok());
     blocks.sort_by_key(|block| block.start);
     assert!(blocks.windows(2).all(|two| two[0].end <= two[1].start), "{blocks:?}");
