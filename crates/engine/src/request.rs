@@ -416,6 +416,8 @@ pub struct Stats {
     pub filter_cache: vicinal_tier::LevelFigures,
     /// Shards that the ticker leaves out of its rounds.
     pub idle_shards: u64,
+    /// Rows for which a build or a graph in memory has looked for a place.
+    pub index_inserts: u64,
     /// The log.
     pub log: LogFigures,
     /// Searches that wait or run on the search pools.

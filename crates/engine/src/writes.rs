@@ -21,7 +21,7 @@ use checked::{Checked, names_of};
 use outcomes::{Outcomes, Part};
 use splits::Cut;
 use std::num::NonZeroU32;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use vicinal_cluster::ProposeError;
 use vicinal_filter::RowFilter;
 use vicinal_shard::command::{Header, NeededLevel};
@@ -47,6 +47,7 @@ struct Sending {
     forwarded: Option<CollectionId>,
     journal: Option<Arc<Journal>>,
     cancel: Option<Cancel>,
+    partial: Option<Arc<OnceLock<WriteOutcome>>>,
 }
 
 /// The commands of a write.
@@ -95,6 +96,14 @@ impl CollectionHandle {
     #[must_use]
     pub fn with_digest(mut self, digest: Option<NonZeroU32>) -> Self {
         self.terms.digest = digest;
+        self
+    }
+
+    /// The same handle, whose next write leaves the outcome of the shards that have applied it there, if others
+    /// fail.
+    #[must_use]
+    pub fn keeping_partial(mut self, partial: Option<Arc<OnceLock<WriteOutcome>>>) -> Self {
+        self.terms.partial = partial;
         self
     }
 
@@ -204,7 +213,7 @@ impl CollectionHandle {
         let share = if makes_room { None } else { self.engine.share_of(&live, write, bytes)? };
         let cut = may_repeat.then(|| Cut { live: Arc::clone(&live), request, bytes: len });
         let (journal, cancel) = (self.terms.journal.clone(), self.terms.write_cancel.clone());
-        let sending = Sending { forwarded, journal, cancel };
+        let sending = Sending { forwarded, journal, cancel, partial: self.terms.partial.clone() };
         let taken = [if is_local { bytes } else { copied_bytes }, bytes];
         Ok((Proposal { commands, share, sending, cut }, taken))
     }
@@ -335,7 +344,7 @@ impl Engine {
                     (Part { group, slots, places }, (group, command))
                 };
                 let (parts, commands): (_, Vec<_>) = parts.into_iter().map(apart).unzip();
-                let outcomes = Outcomes::new(parts, Box::new(done));
+                let outcomes = Outcomes::new(parts, sending.partial.clone(), Box::new(done));
                 for (at, (group, command)) in commands.into_iter().enumerate() {
                     let outcomes = Arc::clone(&outcomes);
                     let deliver = move |outcome| outcomes.deliver(at, outcome);
@@ -348,7 +357,7 @@ impl Engine {
     /// Proposes a command here, or has it taken to its leader.
     fn send(
         &self,
-        Sending { forwarded, journal, cancel }: Sending,
+        Sending { forwarded, journal, cancel, .. }: Sending,
         group: GroupId,
         command: Bytes,
         done: impl FnOnce(Result<WriteOutcome>) + Send + 'static,

@@ -14,7 +14,8 @@ mod sets;
 
 use sets::{Data, QUERIES, Result};
 use vicinal_index::{
-    Former, GrowingRecords, Index, IndexParams, Known, Neighbor, Progress, Scratch, Search, Vectors,
+    Former, GrowingRecords, Index, IndexParams, Known, Neighbor, Progress, RowMap, Scratch, Search,
+    Vectors,
 };
 use vicinal_types::{Cancel, Clock as _, GraphParams, SystemClock};
 
@@ -41,7 +42,7 @@ fn main() -> Result<()> {
     let left = data.without_odd()?;
     let even: Vec<u32> = all.iter().copied().step_by(2).collect();
     left.build("half of the rows, anew", &left.rows, Known::Nothing)?;
-    let formers = vec![Former::of(&whole, &even, 0).ok_or("no graph")?];
+    let formers = vec![Former::of(&whole, RowMap::consecutive(&even, 0)).ok_or("no graph")?];
     left.build("half of the rows, of the whole", &left.rows, Known::Formers(formers))?;
 
     let growing = GrowingRecords::new(PARAMS, &data.rows.some(0..rows.min(4_096)), rows)?;
@@ -55,7 +56,7 @@ fn main() -> Result<()> {
         let found = growing.search(row, rows, query, search, &mut scratch, &never)?;
         Ok((found.neighbors, found.work.expanded))
     })?;
-    let formers = vec![Former::growing(&growing, &all, 0)];
+    let formers = vec![Former::growing(&growing, RowMap::consecutive(&all, 0))];
     data.build("of that", &data.rows, Known::Formers(formers))?;
     Ok(())
 }
@@ -91,8 +92,9 @@ impl Data {
             Ok((self.build(name, &rows, Known::Nothing)?, kept, ends[0]))
         });
         let parts = parts.collect::<Result<Vec<_>>>()?;
-        let formers =
-            parts.iter().filter_map(|(index, kept, first)| Former::of(index, kept, *first));
+        let formers = parts.iter().filter_map(|(index, kept, first)| {
+            Former::of(index, RowMap::consecutive(kept, *first))
+        });
         self.build(name, &self.rows, Known::Formers(formers.collect()))?;
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! One index of a segment's vector column, whatever its kind.
 
+mod renumbering;
 mod truncated;
 
 pub use truncated::Truncated;
@@ -17,7 +18,7 @@ use crate::progress::Progress;
 use crate::range::widen;
 use crate::scratch::Kinds;
 use crate::search::{Attempt, Found, Guide, KnownRows, Search, Target};
-use crate::{Former, IndexError, Known, OnDisk, Scratch, SearchError, Vectors};
+use crate::{Former, IndexError, Known, OnDisk, RowMap, Scratch, SearchError, Vectors};
 use bytes::Bytes;
 use vicinal_types::{Bitmap, Cancel, Error, IndexKind, Stopped};
 
@@ -512,10 +513,9 @@ impl Index {
 }
 
 impl<'a> Former<'a> {
-    /// The graph of an index, or `None` if it is not a graph of records. Its rows `kept`,
-    /// ascending, become the new rows from `first_row` on.
-    pub fn of(index: &'a Index, kept: &'a [u32], first_row: u32) -> Option<Self> {
+    /// The graph of an index, or `None` if it is not a graph of records.
+    pub fn of(index: &'a Index, rows: RowMap) -> Option<Self> {
         let Index::Graph(graph) = index.inner() else { return None };
-        Some(Self::built(graph, index.params().dimensions(), kept, first_row))
+        Some(Self::built(graph, index.params().dimensions(), rows))
     }
 }

@@ -15,6 +15,7 @@ use crate::error::check_parameter;
 use crate::kmeans::coarse::{self, Coarse, CoarseScratch};
 use crate::neighbors::Ranked;
 use crate::pools::Memory;
+use crate::row_map::Permutation;
 use crate::words::Words;
 use crate::{Clustering, Found, IndexError, OnDisk, Progress, Search, Section, Vectors};
 use bytes::Bytes;
@@ -123,6 +124,18 @@ impl Ivf {
     pub(crate) fn hot_copy(&self, copied: &dyn Fn(Bytes)) -> Option<Self> {
         let coded = Coded { blocks: self.coded.blocks.hot_copy(copied)?, ..self.coded.clone() };
         Some(Self { coded, on_disk: OnDisk::default(), ..self.clone() })
+    }
+
+    /// The same lists with the new numbers of their rows.
+    pub(crate) fn renumbered(&self, permutation: &Permutation<'_>) -> Self {
+        let counts = &self.lists.get()[..self.list_count()];
+        let blocks = self.coded.blocks.renumbered(counts, permutation.new_rows);
+        let coded = Coded { blocks, ..self.coded.clone() };
+        Self { coded, on_disk: OnDisk::default(), ..self.clone() }
+    }
+
+    pub(crate) fn row_count(&self) -> u32 {
+        self.rows
     }
 
     pub(crate) fn params(&self) -> IvfParams {

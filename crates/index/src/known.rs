@@ -29,6 +29,12 @@ impl<'a> Known<'a> {
         if pays { Self::Formers(formers) } else { Self::Nothing }
     }
 
+    /// The rows that keep their place from the largest earlier graph. A build must find one for each other row.
+    pub fn placed_rows(&self) -> usize {
+        let Self::Formers(formers) = self else { return 0 };
+        formers.iter().map(Former::known).max().unwrap_or(0)
+    }
+
     pub(crate) fn hints(self) -> Hints<'a> {
         match self {
             Self::Near(near) => Hints { near: Some(near), formers: None },

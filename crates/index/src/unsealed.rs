@@ -2,7 +2,7 @@
 
 use crate::{
     Attempt, Extension, ExtensionSearch, FlatCoded, Former, Found, Graph, GrowingHnsw,
-    GrowingRecords, GrowingRows, Index, IndexError, Judge, Scratch, Search, Vectors, Work,
+    GrowingRecords, GrowingRows, Index, IndexError, Judge, RowMap, Scratch, Search, Vectors, Work,
 };
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
@@ -61,8 +61,8 @@ impl Extension {
     }
 
     /// As [`Former::growing`].
-    pub fn former<'a>(&'a self, base: &'a Index, kept: &'a [u32], first_row: u32) -> Former<'a> {
-        Former::extension(self, base.as_base(), kept, first_row)
+    pub fn former<'a>(&'a self, base: &'a Index, rows: RowMap) -> Former<'a> {
+        Former::extension(self, base.as_base(), rows)
     }
 }
 

@@ -145,7 +145,7 @@ impl Vectors {
 
     /// Prefetches rows that will be compared soon, if some rows are only on disk.
     #[inline]
-    pub(crate) fn ask_disk(&self, rows: impl IntoIterator<Item = u32>) {
+    pub fn ask_disk(&self, rows: impl IntoIterator<Item = u32>) {
         if self.on_disk.is_any() {
             rows.into_iter().for_each(|row| prefetch_pages(self.row(row)));
         }

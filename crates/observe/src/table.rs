@@ -261,6 +261,16 @@ const INDEXES_AND_MERGES: &[Metric] = &[
         "",
         "Builds that began with the graphs of merged segments.",
     ),
+    counter(
+        "vicinal_index_inserts_total",
+        "",
+        "Rows for which a build or a graph in memory looked for a place.",
+    ),
+    counter(
+        "vicinal_indexes_kept_total",
+        "",
+        "Vector indexes that a merge took over, since only other columns had changed.",
+    ),
     counter("vicinal_index_build_failures_total", "", "Builds that failed."),
     histogram("vicinal_index_build_seconds", "", "Seconds of builds."),
     counter("vicinal_index_build_cpu_microseconds_total", "", "CPU time of builds."),

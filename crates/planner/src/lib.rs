@@ -66,7 +66,7 @@ pub use machine::{
 };
 pub use merge::{
     DELETED_ONE_IN, DROPPED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes,
-    choose_loaded, choose_merge, choose_move,
+    choose_loaded, choose_merge, choose_move, with_successors,
 };
 pub use placement::{Health, NodeFacts, Placement, ShardFacts, Wish, catalogue_voters};
 pub use postings::PostingsWay;

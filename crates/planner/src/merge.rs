@@ -10,6 +10,8 @@
 //! While writes continue, a rewrite takes smaller segments along. Most hold the rows that replaced the
 //! deleted ones. These go straight into the large graph, and get no index of their own first.
 //!
+//! A merge also takes the segments along whose updated rows have their place in the index of one of its own.
+//!
 //! The segments of a [load](crate::Load) have no index yet. All that fit are merged at once, so that
 //! their rows are linked once.
 
@@ -40,7 +42,7 @@ const LARGEST_TO_OTHERS: u64 = 8;
 /// Maximum number of segments in a merge, since all their graphs are read at the same time.
 const SEGMENTS_MAX: usize = 8;
 
-/// The same for the segments of a load. Searches visit each of them meanwhile.
+/// The same for segments without graphs. Searches visit each of them meanwhile.
 const LOADED_SEGMENTS_MAX: usize = 64;
 
 /// Segments with fewer live rows than this all count as one size. They have no substantial index,
@@ -65,6 +67,8 @@ pub struct SegmentFigures {
     /// Whether it waits for an index. It is not merged for being small, because searches would be
     /// slow until that is done.
     pub lacks_index: bool,
+    /// The segment in whose index most of its updated rows have their place.
+    pub host: Option<SegmentId>,
     /// Bytes of the largest column of ids or scalars, as the next file would have it.
     pub column_bytes: u64,
 }
@@ -124,9 +128,20 @@ pub fn choose_merge(
     target: SegmentTarget,
     writes: Writes,
 ) -> Option<Merge> {
-    deleted(segments, target, writes)
+    let merge = deleted(segments, target, writes)
         .or_else(|| dropped(segments, target))
-        .or_else(|| small(segments, target, writes))
+        .or_else(|| small(segments, target, writes))?;
+    Some(with_successors(merge, segments, target))
+}
+
+/// Adds the segments whose rows have their place in the index of one that is merged, as far as they fit.
+/// Those rows would else have to be linked anew.
+pub fn with_successors(first: Merge, segments: &[SegmentFigures], target: SegmentTarget) -> Merge {
+    let is_merged = |id: SegmentId| first.segments.contains(&id);
+    let merged = segments.iter().filter(|of| is_merged(of.id));
+    let others = segments.iter().filter(|of| !is_merged(of.id) && of.host.is_some_and(is_merged));
+    let fitting = fitting_among(&Vec::from_iter(merged.chain(others)), target, LOADED_SEGMENTS_MAX);
+    if fitting.len() > first.segments.len() { merge(fitting, first.reason) } else { first }
 }
 
 /// The first of some segments that are to change their tier, with those after it that fit.

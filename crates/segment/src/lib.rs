@@ -34,6 +34,7 @@ mod scratches;
 mod sealed;
 mod search;
 mod slots;
+mod succession;
 mod tenants;
 mod tombstones;
 pub mod vectors;
@@ -60,7 +61,9 @@ pub use filters::{
 pub use index_copies::{HotIndex, HotMemory};
 pub use index_forms::IndexRef;
 pub use labels::{KeptLabels, Labels};
-pub use memory::{Chunk, GrowingGraph, MemorySegment, MemoryView, PlacedChunk, Retained};
+pub use memory::{
+    Chunk, GrowingGraph, Insertion, MemorySegment, MemoryView, PlacedChunk, Retained,
+};
 pub use multi::{MultiFound, MultiQuery, MultiQuestion, MultiSearch};
 pub use names::{NameRef, RowKeys, RowName, RowNames, Sought, has_text_keys, key_ref, listed};
 pub use pack::format::head_digest;
@@ -73,8 +76,9 @@ pub use sealed::{
     ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, Written, dropped,
     read_names, write_names, write_segment,
 };
-pub use search::{FarSearch, Question, SegmentPlan, Shortfall, Target};
+pub use search::{FarSearch, LiveRows, Question, SegmentPlan, Shortfall, Target};
 pub use slots::slots_of;
+pub use succession::{Proxy, ProxyTable, Succession};
 pub use tenants::have_windows;
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
 pub use view::{SegmentView, View, ViewEnd, WAY_OUT};

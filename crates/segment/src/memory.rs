@@ -11,12 +11,13 @@ mod retained;
 
 pub use chunk::Chunk;
 pub(crate) use chunk::ChunkIndexes;
-pub use graph::GrowingGraph;
 pub(crate) use graph::Linked;
+pub use graph::{GrowingGraph, Insertion};
 pub use retained::Retained;
 
 use crate::names::Sought;
 use crate::rows::{ColumnSizes, Stretch};
+use crate::succession::{Proxy, ProxyTable, Succession};
 use crate::tombstones::Tombstone;
 use hashbrown::HashTable;
 use std::ops::Range;
@@ -28,8 +29,11 @@ use vicinal_types::{Bitmap, ColumnId, SegmentId, ShardId, Version};
 /// speed, and small enough to copy between two writes.
 const CHUNK_ROWS_MAX: u32 = 8_192;
 
-/// Tenants with fewer than one row in so many are scanned without codes, which are read for all rows.
+/// If fewer than one row in so many is searched, they are scanned without codes, which are read for all rows.
 const SPARSE_ONE_IN: u64 = 8;
+
+/// Sets of rows grow in steps of so many.
+const RESERVED_ROWS: usize = 65_536;
 
 /// A search's view of a segment in memory.
 #[derive(Clone, Debug)]
@@ -57,6 +61,8 @@ pub struct MemoryView {
     /// Set in the view of some tenants, where all other rows count as deleted. It has the number of
     /// those that live in its graphs.
     pub masked: Option<u64>,
+    /// Its successors, if it has had any. Its graphs leave them out.
+    pub succession: Option<Arc<Succession>>,
 }
 
 /// A chunk and where in its segment it begins.
@@ -131,10 +137,42 @@ impl MemoryView {
         u64::from(self.row_count - self.deleted_count)
     }
 
-    /// Whether it is the view of some tenants that have few of its rows.
+    /// The rows that are not deleted, in a set that is as long as the segment.
+    pub(crate) fn live_rows(&self) -> Bitmap {
+        let all = || Bitmap::full(self.row_count as usize);
+        self.live.as_ref().map_or_else(all, |live| live.cut(0, self.row_count))
+    }
+
+    /// The rows that a search for vectors compares: the live ones without the successors. `None` means all.
+    pub fn searched(&self) -> Option<&Arc<Bitmap>> {
+        self.succession.as_ref().map(|of| of.searched()).or(self.live.as_ref())
+    }
+
+    /// Their number.
     #[inline]
-    pub(crate) fn is_sparse(&self) -> bool {
-        self.masked.is_some() && self.live_count() * SPARSE_ONE_IN < u64::from(self.row_count)
+    pub fn searched_count(&self) -> u64 {
+        self.live_count() - self.succession.as_ref().map_or(0, |of| of.successor_count().into())
+    }
+
+    /// The proxy of a row, deleted or not.
+    pub fn proxy_of(&self, row: u32) -> Option<Proxy> {
+        self.succession.as_ref()?.table().get(row)
+    }
+
+    /// How many of some rows need a place in a graph, or else are scanned. Deleted rows count unless the
+    /// segment has successors.
+    pub fn own_count(&self, rows: Range<u32>) -> u32 {
+        let len = rows.end.min(self.row_count).saturating_sub(rows.start);
+        let Some(succession) = &self.succession else { return len };
+        let count = succession.searched().cut(rows.start, len).count();
+        u32::try_from(count).expect("rows have 32-bit offsets")
+    }
+
+    /// Whether few of its rows are searched, since the others are successors or belong to other tenants.
+    #[inline]
+    pub fn is_sparse(&self) -> bool {
+        (self.masked.is_some() || self.succession.is_some())
+            && self.searched_count() * SPARSE_ONE_IN < u64::from(self.row_count)
     }
 
     /// Bytes of the rows alone.
@@ -150,7 +188,9 @@ impl MemoryView {
             .iter()
             .map(|placed| placed.chunk.index_bytes() + placed.chunk.postings.memory_bytes())
             .sum();
-        self.row_bytes() + graphs + scalars + self.live.as_ref().map_or(0, |live| live.len() / 8)
+        let sets = self.live.as_ref().map_or(0, |live| live.len() / 8)
+            + self.succession.as_ref().map_or(0, |of| of.bytes());
+        self.row_bytes() + graphs + scalars + sets
     }
 
     /// The stretches that hold a column's vectors for a range of rows. Rows written after the
@@ -188,6 +228,7 @@ impl MemorySegment {
             deleted_count: 0,
             graphs: Vec::new(),
             masked: None,
+            succession: None,
         };
         Self {
             view,
@@ -208,12 +249,20 @@ impl MemorySegment {
         self.ids.find(sought.hash(), is_it).map(|entry| entry.row)
     }
 
-    /// Appends rows; live rows of the same ids must have been deleted before.
-    pub fn push(&mut self, chunk: Chunk) {
+    /// Appends rows; live rows of the same ids must have been deleted before. `proxies` has that of each row,
+    /// or is empty if none has one.
+    pub fn push(&mut self, chunk: Chunk, proxies: &[Option<Proxy>]) {
         let first_row = self.view.row_count;
         self.view.row_count += chunk.len();
         self.sizes.add(&chunk.rows);
         self.reserve_live();
+        if !proxies.is_empty() {
+            let succession = self.view.succession.take();
+            let succession =
+                succession.unwrap_or_else(|| Arc::new(self.succession_of(ProxyTable::default())));
+            Arc::make_mut(self.view.succession.insert(succession))
+                .add_successors(first_row, proxies);
+        }
         let chunk = Arc::new(chunk);
         self.view.chunks.push(PlacedChunk { first_row, chunk: Arc::clone(&chunk) });
         for (row, &hash) in (first_row..).zip(&chunk.hashes) {
@@ -230,10 +279,20 @@ impl MemorySegment {
         self.merge_tail();
     }
 
-    /// Deletes a live row.
-    pub fn delete(&mut self, row: u32, version: Version) {
+    /// Gives its rows the proxies of a table, in place of their former ones.
+    pub fn set_proxies(&mut self, table: ProxyTable) {
+        self.view.succession = (!table.is_empty()).then(|| Arc::new(self.succession_of(table)));
+    }
+
+    fn succession_of(&self, table: ProxyTable) -> Succession {
+        let all = || Bitmap::full((self.view.row_count as usize).next_multiple_of(RESERVED_ROWS));
+        Succession::new(table, self.view.live.as_deref().cloned().unwrap_or_else(all))
+    }
+
+    /// Deletes a live row. Returns its proxy, which the caller must free, if it had one.
+    pub fn delete(&mut self, row: u32, version: Version) -> Option<Proxy> {
         let view = &mut self.view;
-        let capacity = (view.row_count as usize).next_multiple_of(65_536);
+        let capacity = (view.row_count as usize).next_multiple_of(RESERVED_ROWS);
         let live = view.live.get_or_insert_with(|| Arc::new(Bitmap::full(capacity)));
         let was_live = Arc::make_mut(live).remove(row);
         assert!(was_live, "row {row} of segment {} is deleted twice", view.id);
@@ -243,6 +302,7 @@ impl MemorySegment {
         } else {
             self.early_tombstones.push(Tombstone { row, version });
         }
+        Arc::make_mut(view.succession.as_mut()?).delete(row)
     }
 
     /// Takes no more rows from here on.
@@ -261,7 +321,12 @@ impl MemorySegment {
         if let Some(live) = &mut self.view.live
             && live.len() < rows
         {
-            Arc::make_mut(live).extend_full(rows.next_multiple_of(65_536));
+            Arc::make_mut(live).extend_full(rows.next_multiple_of(RESERVED_ROWS));
+        }
+        if let Some(succession) = &mut self.view.succession
+            && succession.searched().len() < rows
+        {
+            Arc::make_mut(succession).reserve(rows.next_multiple_of(RESERVED_ROWS));
         }
     }
 

@@ -23,6 +23,7 @@ use crate::names::Sought;
 use crate::pack::goes_far;
 use crate::postings::Shelf;
 use crate::rows::{ColumnSizes, Rows};
+use crate::succession::{Proxy, ProxyTable, Succession};
 use arrow_array::cast::AsArray;
 use arrow_array::types::Int64Type;
 use arrow_array::{Array as _, ArrayRef};
@@ -128,6 +129,8 @@ pub struct SealedView {
     pub deleted_count: u32,
     /// The segment in memory, while its graphs stand in for indexes to be built.
     pub retained: Option<Retained>,
+    /// Its successors and proxies, if it has had any.
+    pub succession: Option<Arc<Succession>>,
 }
 
 impl SegmentFile {
@@ -373,6 +376,59 @@ impl SealedView {
         u64::from(self.file.rows.len() - self.deleted_count)
     }
 
+    /// The rows that are not deleted.
+    pub fn live_rows(&self) -> Bitmap {
+        self.live.as_deref().cloned().unwrap_or_else(|| Bitmap::full(self.file.rows.len() as usize))
+    }
+
+    /// How many of its deleted rows stand for live rows of other segments.
+    #[inline]
+    pub fn proxy_count(&self) -> u32 {
+        self.succession.as_ref().map_or(0, |of| of.proxy_count())
+    }
+
+    /// How many of its live rows have a proxy.
+    #[inline]
+    pub fn successor_count(&self) -> u32 {
+        self.succession.as_ref().map_or(0, |of| of.successor_count())
+    }
+
+    /// The rows that a search for vectors compares: the live ones without the successors, and the proxies.
+    #[inline]
+    pub fn searched_count(&self) -> u64 {
+        self.live_count() + u64::from(self.proxy_count()) - u64::from(self.successor_count())
+    }
+
+    /// Whether a row is live or a proxy.
+    pub fn is_in_use(&self, row: u32) -> bool {
+        self.is_live(row) || self.succession.as_ref().is_some_and(|of| of.searched().contains(row))
+    }
+
+    /// Gives its rows the proxies of a table. None of its own rows is a proxy afterwards.
+    pub fn set_proxies(&mut self, table: ProxyTable) {
+        self.succession =
+            (!table.is_empty()).then(|| Arc::new(Succession::new(table, self.live_rows())));
+    }
+
+    /// The hosts of its successors, also of those that are deleted by now. A later version may have their proxies.
+    pub fn all_hosts(&self) -> &[SegmentId] {
+        self.succession.as_ref().map_or(&[], |of| of.table().hosts())
+    }
+
+    /// Its successors and proxies, to be changed.
+    pub fn succession_mut(&mut self) -> &mut Succession {
+        if self.succession.is_none() {
+            self.succession =
+                Some(Arc::new(Succession::new(ProxyTable::default(), self.live_rows())));
+        }
+        Arc::make_mut(self.succession.as_mut().expect("it was just made"))
+    }
+
+    /// Whether it has a vector index that is no interim one.
+    pub fn has_built_index(&self) -> bool {
+        self.indexes.iter().any(|index| !index.is_interim)
+    }
+
     /// Bytes of the row file and the index files.
     pub fn file_bytes(&self) -> u64 {
         let vectors = self.indexes.iter().map(|index| index.file_bytes).sum::<u64>();
@@ -430,8 +486,8 @@ impl SealedView {
         far + columns + of_array(&rows.ids) + count * format::ROW_BYTES
     }
 
-    /// Deletes a live row.
-    pub fn delete(&mut self, row: u32) {
+    /// Deletes a live row. Returns its proxy, which the caller must free, if it had one.
+    pub fn delete(&mut self, row: u32) -> Option<Proxy> {
         let rows = self.file.rows.len() as usize;
         let live = self.live.get_or_insert_with(|| Arc::new(Bitmap::full(rows)));
         let was_live = Arc::make_mut(live).remove(row);
@@ -440,6 +496,7 @@ impl SealedView {
         if let Some(retained) = &mut self.retained {
             retained.delete(row);
         }
+        Arc::make_mut(self.succession.as_mut()?).delete(row)
     }
 
     /// Drops the interim structures that stood in for the indexes.

@@ -2,26 +2,30 @@
 //!
 //! `ways` describes a segment to the planner. The plan then leads to an index (`indexes`) or to a
 //! scan (`scans`). A search for a recall finds its own effort (`climbs`).
-//! Several queries can share one pass over the rows (`batches`).
+//! Several queries can share one pass over the rows (`batches`). An updated row may be found by its earlier
+//! version (`proxies`).
 
 mod batches;
 mod climbs;
 mod far;
 mod indexes;
 mod memory;
+mod proxies;
 mod scans;
 mod shortfall;
 mod ways;
 mod zeros;
 
 pub use far::FarSearch;
+pub use proxies::LiveRows;
 pub use shortfall::Shortfall;
 
 use crate::auditor::Cohort;
 use crate::filters::{CompiledFilter, Passing};
 use crate::scratches::{Buffers, Candidate, Portion};
 use crate::sealed::SealedView;
-use crate::view::SegmentView;
+use crate::view::{SegmentView, View};
+use std::borrow::{Borrow, BorrowMut};
 use std::sync::Arc;
 use vicinal_index::{Attempt, Index, KeyRange, Neighbor, SearchError};
 use vicinal_planner::{Climb, Prediction, Recall, RowCost, SearchPlan};
@@ -69,7 +73,7 @@ pub struct SegmentPlan {
     pub recall: Recall,
     /// For a recall, how each query finds its own effort.
     pub climb: Option<Climb>,
-    /// The rows that may be found.
+    /// The rows that are compared. [`View::present`] gives the live row that each stands for.
     pub passing: Passing,
 }
 
@@ -87,9 +91,23 @@ impl SegmentPlan {
     }
 }
 
+impl Borrow<Passing> for SegmentPlan {
+    fn borrow(&self) -> &Passing {
+        &self.passing
+    }
+}
+
+impl BorrowMut<Passing> for SegmentPlan {
+    fn borrow_mut(&mut self) -> &mut Passing {
+        &mut self.passing
+    }
+}
+
 /// The rows that one call of [`Question::search`] looks at.
 #[derive(Clone, Copy)]
 pub struct Target<'a> {
+    /// The view of the search.
+    pub view: &'a View,
     /// The segment.
     pub segment: &'a SegmentView,
     /// Its position in the view, and the rows to scan if not all.
@@ -107,11 +125,13 @@ impl Target<'_> {
 
     fn add(&self, neighbors: &[Neighbor], found: &mut Vec<Candidate>) {
         let segment = self.portion.segment;
-        found.extend(neighbors.iter().map(|&Neighbor { key, row }| Candidate {
-            key,
-            segment,
-            row,
-        }));
+        let compared =
+            neighbors.iter().map(|&Neighbor { key, row }| Candidate { key, segment, row });
+        if self.segment.proxy_count() == 0 {
+            found.extend(compared);
+        } else {
+            found.extend(compared.map(|compared| self.view.present(compared)));
+        }
     }
 }
 
@@ -192,11 +212,15 @@ impl Question {
         let Attempt { neighbors, work } = self.search_index(query, sealed, target, buffers)?;
         buffers.work += work;
         let Some(nearest) = neighbors else {
-            return Ok(work.distances + self.scan_sealed(query, sealed, target, buffers)?);
+            let scanned = self.scan_sealed(query, sealed, target.allowed(), target, buffers)?;
+            return Ok(work.distances + scanned);
         };
+        let beside = target.part.passing.beside_partial.as_deref().filter(|_| !work.is_cut);
+        let scan = |rows| self.scan_sealed(query, sealed, Some(rows), target, buffers);
+        let scanned = beside.map_or(Ok(0), scan);
         buffers.found.extend_from_slice(&nearest);
         buffers.scratch.give_back(nearest);
-        if work.is_cut { Err(Stopped::Deadline) } else { Ok(work.distances) }
+        if work.is_cut { Err(Stopped::Deadline) } else { Ok(work.distances + scanned?) }
     }
 }
 /// Logs and counts the failure of an index engine. The segment is then scanned instead.

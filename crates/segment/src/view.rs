@@ -5,8 +5,9 @@ use crate::pack::FarColumns;
 use crate::postings::{Recipe, Shelf};
 use crate::rows::Rows;
 use crate::sealed::SealedView;
+use crate::succession::Succession;
 use std::cmp::Ordering;
-use vicinal_types::{ColumnId, Error, Result, SegmentId, ShardId};
+use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId, ShardId};
 
 /// The advice given when a segment is damaged. Its files are left in place, so the next start tries
 /// them again, or a good copy that replaced them.
@@ -76,6 +77,14 @@ impl View {
     pub fn sealed_count(&self) -> usize {
         let is_sealed = |segment: &&SegmentView| matches!(segment, SegmentView::Sealed(_));
         self.segments.iter().filter(is_sealed).count()
+    }
+
+    /// The sealed segments.
+    pub fn sealed(&self) -> impl Iterator<Item = &SealedView> {
+        self.segments.iter().filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => Some(sealed),
+            SegmentView::Memory(_) => None,
+        })
     }
 
     /// Whether the values of some segment are in the store.
@@ -187,5 +196,72 @@ impl SegmentView {
             Self::Memory(memory) => memory.live_count(),
             Self::Sealed(sealed) => sealed.live_count(),
         }
+    }
+
+    /// Whether the row was not deleted.
+    #[inline]
+    pub fn is_live(&self, row: u32) -> bool {
+        match self {
+            Self::Memory(memory) => memory.is_live(row),
+            Self::Sealed(sealed) => sealed.is_live(row),
+        }
+    }
+
+    /// The rows that are not deleted, in a set that is as long as the segment.
+    pub fn live_rows(&self) -> Bitmap {
+        match self {
+            Self::Memory(memory) => memory.live_rows(),
+            Self::Sealed(sealed) => sealed.live_rows(),
+        }
+    }
+
+    /// Its successors and proxies, if it has had any.
+    #[inline]
+    pub fn succession(&self) -> Option<&Succession> {
+        match self {
+            Self::Memory(memory) => memory.succession.as_deref(),
+            Self::Sealed(sealed) => sealed.succession.as_deref(),
+        }
+    }
+
+    /// Whether it has successors or proxies now.
+    #[inline]
+    pub fn is_in_succession(&self) -> bool {
+        self.succession().is_some_and(|of| of.successor_count() > 0 || of.proxy_count() > 0)
+    }
+
+    /// How many of its deleted rows stand for live rows of other segments.
+    #[inline]
+    pub fn proxy_count(&self) -> u32 {
+        self.succession().map_or(0, Succession::proxy_count)
+    }
+
+    /// The rows that a search for vectors compares: the live ones without the successors, and the proxies.
+    #[inline]
+    pub fn searched_count(&self) -> u64 {
+        match self {
+            Self::Memory(memory) => memory.searched_count(),
+            Self::Sealed(sealed) => sealed.searched_count(),
+        }
+    }
+
+    /// The live rows that have a proxy.
+    pub(crate) fn successors(&self) -> Bitmap {
+        let Some(succession) = self.succession() else { return self.no_rows() };
+        let mut rows = self.live_rows();
+        rows.subtract(succession.searched());
+        rows
+    }
+
+    /// The deleted rows that stand for live ones.
+    pub(crate) fn proxies(&self) -> Bitmap {
+        let Some(succession) = self.succession() else { return self.no_rows() };
+        let mut rows = self.live_rows().inverted();
+        rows.intersect(succession.searched());
+        rows
+    }
+
+    fn no_rows(&self) -> Bitmap {
+        Bitmap::new(self.row_count() as usize)
     }
 }

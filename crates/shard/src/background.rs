@@ -409,6 +409,11 @@ impl Background {
         self.meter.figures()
     }
 
+    /// The rows for which a build or a graph in memory has looked for a place on this node.
+    pub fn index_inserts(&self) -> u64 {
+        self.meter.inserts()
+    }
+
     /// The checks of files, and what they have found.
     pub fn checks(&self) -> &Checks {
         &self.checks

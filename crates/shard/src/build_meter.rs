@@ -22,6 +22,7 @@ pub(crate) struct BuildMeter {
     builds: AtomicU64,
     cpu_micros: AtomicU64,
     fetched: AtomicU64,
+    inserts: AtomicU64,
 }
 
 /// Counts the CPU time of a pool and of the calling thread until it is dropped.
@@ -32,8 +33,8 @@ pub(crate) struct Metering<'a> {
 
 impl BuildMeter {
     pub(crate) fn new(threads: Threads) -> Arc<Self> {
-        let [builds, cpu_micros, fetched] = [0; 3].map(AtomicU64::new);
-        Arc::new(Self { threads, builds, cpu_micros, fetched })
+        let [builds, cpu_micros, fetched, inserts] = [0; 4].map(AtomicU64::new);
+        Arc::new(Self { threads, builds, cpu_micros, fetched, inserts })
     }
 
     /// Begins to count. A simulation counts nothing, because its runs must be equal.
@@ -65,6 +66,16 @@ impl BuildMeter {
     pub(crate) fn count_fetched(&self) {
         self.fetched.fetch_add(1, Ordering::Relaxed);
         metrics::counter!("vicinal_indexes_fetched_total").increment(1);
+    }
+
+    /// Counts rows for which a build or a graph in memory looks for a place.
+    pub(crate) fn count_inserts(&self, rows: u64) {
+        self.inserts.fetch_add(rows, Ordering::Relaxed);
+        metrics::counter!("vicinal_index_inserts_total").increment(rows);
+    }
+
+    pub(crate) fn inserts(&self) -> u64 {
+        self.inserts.load(Ordering::Relaxed)
     }
 
     /// The builds, their CPU time, and the fetched indexes.

@@ -191,6 +191,7 @@ impl Bitmap {
     ///
     /// # Panics
     /// If `row` is not below [`len`](Self::len).
+    #[inline]
     pub fn insert(&mut self, row: u32) -> bool {
         assert!((row as usize) < self.len, "row {row} of {}", self.len);
         let word = &mut self.words[row as usize / 64];
@@ -203,6 +204,7 @@ impl Bitmap {
     ///
     /// # Panics
     /// If `row` is not below [`len`](Self::len).
+    #[inline]
     pub fn remove(&mut self, row: u32) -> bool {
         assert!((row as usize) < self.len, "row {row} of {}", self.len);
         let word = &mut self.words[row as usize / 64];
@@ -248,6 +250,13 @@ impl Bitmap {
     /// Takes out the rows that `other` has.
     pub fn subtract(&mut self, other: &Self) {
         self.words.iter_mut().zip(&other.words).for_each(|(word, other)| *word &= !other);
+    }
+
+    /// How many of its rows another set of the same length lacks.
+    pub fn count_outside(&self, other: &Self) -> usize {
+        assert_eq!(other.len, self.len, "sets of different lengths");
+        let outside = self.words.iter().zip(&other.words).map(|(word, other)| word & !other);
+        outside.fold(0, |count, word| count.wrapping_add(word.count_ones() as usize))
     }
 
     /// The rows that are not in the set.

@@ -21,6 +21,8 @@
 //! * **flush**: writing a frozen segment to its file, which seals it.
 //! * **retained**: a sealed segment that also stays in memory until its file has an index.
 //! * **tombstone**: the mark that a row of a segment was deleted or replaced.
+//! * **successor**: a row that was written anew with the same vectors. Its deleted earlier version is
+//!   its **proxy** in the index of a sealed segment, the **host**.
 //! * **merge**: copying the live rows of sealed segments into one that replaces them.
 //! * **view**: all segments of a shard, or of a collection, as a read finds them. It never changes.
 //!   Its number grows with each change of the shard.

@@ -101,6 +101,7 @@ impl Engine {
             memory_used: budget.used(),
             scratch,
             filter_cache: self.resources().filter_cache.figures(),
+            index_inserts: self.background().index_inserts(),
             idle_shards: self.upkeep().idle_shards(),
             log: LogFigures {
                 files: log.files as u64,
@@ -186,12 +187,14 @@ fn describe_index(
     let missing = wanted.filter(|wanted| building.is_none() && params_of(built) != *wanted);
     let wait = missing.and_then(|params| shard.indexes().build_waits(&sealed.file, kind, &params));
     let far = sealed.file.rows.far.as_deref().filter(|far| far.has(id));
+    let is_misplaced = shard.indexes().is_misplaced(sealed);
     let mut reason = match chosen {
-        _ if far.is_some() && shard.indexes().is_misplaced(sealed) => {
-            "it waits to come back from the store".to_owned()
-        }
+        _ if far.is_some() && is_misplaced => "it waits to come back from the store".to_owned(),
         _ if far.is_some() => "its vectors are in the store".to_owned(),
-        _ if shard.indexes().is_misplaced(sealed) => "it waits to move to its tier".to_owned(),
+        _ if is_misplaced => "it waits to move to its tier".to_owned(),
+        _ if shard.indexes().is_represented(sealed) && sealed.file.rows.has_vectors(id) => {
+            why_represented(sealed)
+        }
         _ if awaits_merge => "one merge builds the index for all segments of its load".to_owned(),
         Some(chosen) if shard.indexes().has_choices(sealed) => chosen.choice.reason.clone(),
         None if sealed.file.rows.stored_vectors(id).is_none() => {
@@ -199,15 +202,14 @@ fn describe_index(
         }
         Some(_) | None => "the index is being chosen".to_owned(),
     };
-    if let Some((built, chosen)) = built.zip(chosen)
-        && let Some(reached) = shortfall(built.calibration(), &chosen.spec)
-    {
+    let reached =
+        built.zip(chosen).and_then(|(built, of)| shortfall(built.calibration(), &of.spec));
+    if let Some(reached) = reached {
         reason += &format!(
             "; this index reaches recall {reached:.3} at best, so searches that ask for more compare every row"
         );
     }
     let learned = built.and_then(|built| built.learned().curve(built.measured()?));
-    let learned = learned.as_ref();
     SegmentIndexDescription {
         column: column.name.clone(),
         index: sealed.index_name(id),
@@ -225,8 +227,17 @@ fn describe_index(
             Some(far) => far.calibration(id).to_vec(),
             None => built.map_or_else(Vec::new, |built| built.calibration().to_vec()),
         },
-        live_queries: learned.map_or(0, |learned| learned.live),
-        live_calibration: learned.map_or_else(Vec::new, |learned| learned.points.clone()),
+        live_queries: learned.as_ref().map_or(0, |learned| learned.live),
+        live_calibration: learned.map_or_else(Vec::new, |learned| learned.points),
+    }
+}
+
+fn why_represented(sealed: &SealedView) -> String {
+    match sealed.successor_count() {
+        0 => "too few of its rows are left for an index".to_owned(),
+        count => format!(
+            "{count} of its rows were updated and kept their vectors, so they are found in the index of their earlier versions"
+        ),
     }
 }
 

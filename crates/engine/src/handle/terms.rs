@@ -29,6 +29,8 @@ pub struct Terms {
     pub digest: Option<std::num::NonZeroU32>,
     /// Of a write of an undo: the first log index that it takes back.
     pub undone: Option<std::num::NonZeroU64>,
+    /// Gets the outcome of the shards that have applied a write, if others fail.
+    pub partial: Option<Arc<std::sync::OnceLock<vicinal_shard::WriteOutcome>>>,
 }
 
 /// The rates of one key and their use so far. Clones share them.

@@ -2,14 +2,14 @@
 
 use super::{Kind, Plan};
 use vicinal_distance::{Comparer, kernels};
-use vicinal_segment::{Candidate, Rows, SegmentView, Source, source};
+use vicinal_segment::{Candidate, LiveRows, Rows, SegmentView, Source, source};
 use vicinal_types::Result;
 
 /// Rows compared in one block. Cancellation is checked between blocks.
 const BLOCK_ROWS: usize = 512;
 
 impl Plan {
-    /// Calls `show` for each row of a segment that passes and whose key is in the wanted range.
+    /// Calls `show` for each row that is compared in a segment and whose key is in the wanted range, or for its successor.
     /// Returns the number of distances computed.
     pub(super) fn each_row<'a>(
         &'a self,
@@ -21,16 +21,24 @@ impl Plan {
             return far
                 .each_row(query, at, &mut |found| show(found, source(&self.view, at, found.row)));
         }
+        self.count_search(at);
+        let all = self.view.present_rows(at, &self.parts[at].passing);
+        all.iter().map(|live| self.each_live_row(query, live, &mut show)).sum()
+    }
+
+    fn each_live_row<'a>(
+        &'a self,
+        query: &[u8],
+        &LiveRows { segment: at, ref rows }: &LiveRows,
+        show: &mut impl FnMut(Candidate, Source<'a>),
+    ) -> Result<u64> {
         let blocks: Vec<(&Rows, u32)> = match &self.view.segments[at] {
-            SegmentView::Sealed(sealed) => {
-                self.count_search(at);
-                vec![(&sealed.file.rows, 0)]
-            }
+            SegmentView::Sealed(sealed) => vec![(&sealed.file.rows, 0)],
             SegmentView::Memory(memory) => {
                 memory.chunks.iter().map(|placed| (&placed.chunk.rows, placed.first_row)).collect()
             }
         };
-        let passing = self.parts[at].passing.rows.as_deref();
+        let passing = rows.as_deref();
         let (mut batch, mut keys) = (Vec::with_capacity(BLOCK_ROWS), [0.0; BLOCK_ROWS]);
         let comparer = match &self.kind {
             Kind::Page(paging) => paging.comparer(),

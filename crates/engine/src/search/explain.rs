@@ -17,10 +17,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_index::Work;
 use vicinal_planner::{Cost, Recall};
-use vicinal_segment::{Candidate, Portion, SegmentPlan, SegmentView, Worker};
+use vicinal_segment::{Candidate, Passing, Portion, SegmentPlan, SegmentView, Worker};
 use vicinal_storage::pages_read_by_thread;
 use vicinal_tier::Fetcher;
 use vicinal_types::{Clock, Error, Result, Stopped};
+
+/// Why a segment is skipped although some of its rows pass.
+const BY_PROXIES: &str = "its rows were updated and kept their vectors, so they are found in the index of their earlier versions";
 
 /// The settings for explaining a search.
 pub(super) struct Explaining {
@@ -116,32 +119,27 @@ impl Request {
         let mut analysis = Analysis::default();
         let evaluation_nanos = self.evaluation_nanos();
         let (mut segments, mut parts) = (Vec::new(), Vec::new());
+        let mut compared = Vec::new();
         for segment in &self.view.segments {
             self.cancel.check()?;
             let filter_remembered = self.remembers(segment);
             let (passing, nanos) = explaining.timed(|| self.passing(segment));
             let passing = passing?;
             analysis.filter_nanos += nanos;
+            segments
+                .push(ExplainedSegment { filter_remembered, ..self.unplanned(segment, &passing) });
+            compared.push(passing);
+        }
+        analysis.filter_nanos += explaining.timed(|| self.compared(&self.view, &mut compared)).1;
+        for ((segment, passing), told) in self.view.segments.iter().zip(compared).zip(&mut segments)
+        {
             let (ways, nanos) = explaining.timed(|| self.candidates(segment, &passing));
             analysis.plan_nanos += nanos;
-            let (state, index) = self.named(segment);
-            segments.push(ExplainedSegment {
-                shard: segment.shard(),
-                segment: segment.id(),
-                state,
-                rows: segment.live_count(),
-                passing: passing.count,
-                filter_remembered,
-                indexed_paths: self
-                    .filter
-                    .as_ref()
-                    .map_or_else(Vec::new, |of| of.indexed_paths(segment)),
-                index,
-                ways: ways.all().to_vec(),
-                chosen: ways.best_at(),
-                runs: Vec::new(),
-                analysis: None,
-            });
+            told.ways = ways.all().to_vec();
+            told.chosen = ways.best_at();
+            if passing.count == 0 && told.passing > 0 {
+                told.ways[told.chosen].reason = BY_PROXIES;
+            }
             parts.push((ways.best(), passing));
         }
         let mut predicted = Cost::NOTHING;
@@ -171,6 +169,28 @@ impl Request {
             analysis: None,
         };
         Ok((plan, explanation, analysis))
+    }
+
+    /// A segment with the live rows that pass, and no ways yet.
+    fn unplanned(&self, segment: &SegmentView, passing: &Passing) -> ExplainedSegment {
+        let (state, index) = self.named(segment);
+        ExplainedSegment {
+            shard: segment.shard(),
+            segment: segment.id(),
+            state,
+            rows: segment.live_count(),
+            passing: passing.count,
+            filter_remembered: false,
+            indexed_paths: self
+                .filter
+                .as_ref()
+                .map_or_else(Vec::new, |of| of.indexed_paths(segment)),
+            index,
+            ways: Vec::new(),
+            chosen: 0,
+            runs: Vec::new(),
+            analysis: None,
+        }
     }
 
     fn column_name(&self) -> String {

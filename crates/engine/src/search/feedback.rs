@@ -4,7 +4,7 @@ use super::Request;
 use crate::resources::sights::only_key;
 use std::sync::Arc;
 use vicinal_planner::SearchPlan;
-use vicinal_segment::{Auditor, SegmentPlan, SegmentView, Worth};
+use vicinal_segment::{Auditor, PartialIndex, SegmentPlan, SegmentView, Worth};
 use vicinal_shard::Shard;
 use vicinal_types::Effort;
 
@@ -82,6 +82,7 @@ impl Request {
                 continue;
             };
             let is_wanted = part.passing.partial.is_none()
+                && part.passing.newcomers <= PartialIndex::LACKING_ROWS_MAX
                 && part.passing.count >= Auditor::ROWS_MIN.into()
                 && matches!(part.plan, SearchPlan::Index { .. });
             let nanos = part.nanos.saturating_mul(self.query_count() as u64);

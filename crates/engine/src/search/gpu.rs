@@ -197,7 +197,9 @@ impl SharedRun {
                     )
                     && plan.takes_from_device(sealed, part, vector, &nearest, result.is_listed)
                 {
-                    let candidate = |Neighbor { key, row }| Candidate { key, segment: at, row };
+                    let candidate = |Neighbor { key, row }| {
+                        plan.view.present(Candidate { key, segment: at, row })
+                    };
                     self.deliver(
                         query,
                         &Vec::from_iter(nearest.into_iter().map(candidate)),

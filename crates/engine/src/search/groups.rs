@@ -321,21 +321,20 @@ impl Plan {
     /// The same search, among the rows that also pass a filter.
     fn filtered(&self, filter: &RowFilter, k: usize) -> Result<Self> {
         let filter = CompiledFilter::new(&self.live.info.spec.schema, filter, 0)?;
-        let mut parts = Vec::with_capacity(self.parts.len());
-        for (segment, part) in self.view.segments.iter().zip(&self.parts) {
-            let mut rows = filter.passing(segment, &self.cancel)?;
-            if let (Some(all), Some(_)) = (&part.passing.rows, &self.filter) {
-                rows = match rows.rows {
-                    // All live rows pass. Their bitmap may be longer than the segment.
-                    _ if rows.count == segment.live_count() => part.passing.clone(),
-                    None => part.passing.clone(),
-                    Some(mut both) => {
-                        Arc::make_mut(&mut both).intersect(all);
-                        Passing::some(both, None)
-                    }
-                };
+        let passing =
+            self.view.segments.iter().map(|segment| filter.passing(segment, &self.cancel));
+        let mut parts = passing.collect::<Result<Vec<_>>>()?;
+        self.view.pass_to_proxies(&mut parts);
+        for ((segment, part), rows) in self.view.segments.iter().zip(&self.parts).zip(&mut parts) {
+            // The bitmap of all rows may be longer than the segment.
+            if rows.count == segment.searched_count() || part.passing.count == 0 {
+                *rows = part.passing.clone();
+            } else if let Some(all) = &part.passing.rows
+                && let Some(mut both) = rows.rows.take()
+            {
+                Arc::make_mut(&mut both).intersect(all);
+                *rows = Passing::some(both, None);
             }
-            parts.push(rows);
         }
         Ok(self.round(k, Some(Arc::new(filter)), parts))
     }

@@ -14,7 +14,17 @@ impl Request {
 
     /// Evaluates the filter and plans each segment.
     pub(super) fn plan(self, threads: Threads) -> Result<Plan> {
-        let parts = threads.map(self.view.segments.len(), |at| self.plan_segment(at))?;
+        self.lap_if_filtered(Phase::Plan);
+        let unplanned =
+            |at| self.passing_at(at).map(|rows| SegmentPlan::new(&Prediction::SKIPPED, rows));
+        let mut parts = threads.map(self.view.segments.len(), unplanned)?;
+        self.compared(&self.view, &mut parts);
+        self.lap_if_filtered(Phase::Filter);
+        for (at, part) in parts.iter_mut().enumerate() {
+            let candidates = self.candidates(&self.view.segments[at], &part.passing);
+            self.note_ways(at, &candidates);
+            *part = SegmentPlan::new(&candidates.best(), std::mem::take(&mut part.passing));
+        }
         self.keep_filtered_sample(&parts);
         self.weigh_partial_indexes(&parts);
         let per_query: u64 = parts.iter().map(|part| part.nanos).sum();
@@ -25,27 +35,21 @@ impl Request {
         Ok(Plan { request: self, parts, estimated_nanos })
     }
 
-    fn plan_segment(&self, at: usize) -> Result<SegmentPlan> {
+    fn lap_if_filtered(&self, phase: Phase) {
+        if self.filter.is_some() {
+            self.lap(phase);
+        }
+    }
+
+    /// The live rows of a segment that pass. After the deadline, a partial answer goes without them.
+    fn passing_at(&self, at: usize) -> Result<Passing> {
         let segment = &self.view.segments[at];
-        let lap = |phase| {
-            if self.filter.is_some() {
-                self.lap(phase);
-            }
-        };
-        lap(Phase::Plan);
-        let passing = self.cancel.check().map_err(Error::from).and_then(|()| self.passing(segment));
-        lap(Phase::Filter);
-        match passing {
-            Ok(passing) => {
-                let candidates = self.candidates(segment, &passing);
-                self.note_ways(at, &candidates);
-                Ok(SegmentPlan::new(&candidates.best(), passing))
-            }
+        match self.cancel.check().map_err(Error::from).and_then(|()| self.passing(segment)) {
             Err(error) if error.kind() == ErrorKind::Deadline => {
                 self.forgo(Stopped::Deadline, at, self.query_count())?;
-                Ok(SegmentPlan::new(&Prediction::SKIPPED, Passing::default()))
+                Ok(Passing::default())
             }
-            Err(error) => Err(error),
+            outcome => outcome,
         }
     }
 

@@ -130,7 +130,8 @@ impl Plan {
 
     pub(super) fn target<'a>(&'a self, portion: &'a Portion) -> Target<'a> {
         let at = portion.segment;
-        Target { segment: &self.view.segments[at], portion, part: &self.parts[at], k: self.k }
+        let view = &self.view;
+        Target { view, segment: &view.segments[at], portion, part: &self.parts[at], k: self.k }
     }
 
     /// [`Question::search`], counted for the segment's NUMA node.

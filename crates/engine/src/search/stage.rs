@@ -20,7 +20,10 @@ impl Request {
     pub(crate) fn unfiltered_nanos(&self) -> u64 {
         let segments = self.view.segments.iter().filter(|of| of.has_vectors(self.column));
         let plans = segments.map(|of| {
-            SegmentPlan::new(&self.candidates(of, &Passing::live(of)).best(), Passing::default())
+            SegmentPlan::new(
+                &self.candidates(of, &Passing::searched(of)).best(),
+                Passing::default(),
+            )
         });
         let has_far = self.view.has_far();
         plans.map(|plan| if has_far { plan.computing_nanos } else { plan.nanos }).sum()
@@ -43,8 +46,12 @@ impl DenseStage {
             }
             Some((among, k)) => {
                 (request.is_derived, request.question.k) = (true, k);
-                let parts = request.view.segments.iter().zip(among).map(|(segment, rows)| {
-                    let rows = request.comparable(segment, rows);
+                let segments = &request.view.segments;
+                let among =
+                    segments.iter().zip(among).map(|(of, rows)| request.comparable(of, rows));
+                let mut among = Vec::from_iter(among);
+                request.view.pass_to_proxies(&mut among);
+                let parts = segments.iter().zip(among).map(|(segment, rows)| {
                     SegmentPlan::new(&request.candidates(segment, &rows).best(), rows)
                 });
                 Plan { parts: parts.collect(), request, estimated_nanos: 0 }
@@ -87,7 +94,8 @@ impl DenseStage {
                 .all()
                 .iter()
                 .filter_map(|of| Some((name(of.way), of.predicted?.cost.latency_nanos as f64)));
-            StageSegment::new(segment, part.passing.count, ways)
+            let described = StageSegment::new(segment, part.passing.count, ways);
+            StageSegment { rows: segment.searched_count(), ..described }
         };
         all.filter(|(_, part)| part.passing.count > 0).map(describe).collect()
     }

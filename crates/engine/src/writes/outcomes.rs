@@ -2,7 +2,7 @@
 
 use crate::request::Done;
 use parking_lot::Mutex;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use vicinal_shard::{Copies, WriteOutcome};
 use vicinal_types::{Error, GroupId, Result, SlotRange};
 
@@ -13,6 +13,8 @@ const LISTED_MAX: usize = 8;
 pub(super) struct Outcomes {
     /// In the order of slots.
     parts: Vec<Part>,
+    /// Gets the outcome of the parts that were applied, if others fail.
+    partial: Option<Arc<OnceLock<WriteOutcome>>>,
     /// Rank: a leaf.
     state: Mutex<State>,
 }
@@ -34,10 +36,14 @@ struct State {
 
 impl Outcomes {
     /// `done` gets the outcome when all parts have theirs.
-    pub(super) fn new(parts: Vec<Part>, done: Done<WriteOutcome>) -> Arc<Self> {
+    pub(super) fn new(
+        parts: Vec<Part>,
+        partial: Option<Arc<OnceLock<WriteOutcome>>>,
+        done: Done<WriteOutcome>,
+    ) -> Arc<Self> {
         let outcomes = parts.iter().map(|_| None).collect();
         let state = Mutex::new(State { outcomes, awaited: parts.len(), done: Some(done) });
-        Arc::new(Self { parts, state })
+        Arc::new(Self { parts, partial, state })
     }
 
     /// Takes the outcome of one part.
@@ -74,6 +80,7 @@ impl Outcomes {
         }
         all.left_out.sort_unstable();
         let Some(first) = first else { return Ok(all) };
+        self.partial.as_ref().inspect(|partial| _ = partial.get_or_init(|| all));
         let error = failure(&first, &failed, &applied);
         Err(if is_in_doubt || !applied.is_empty() { error.in_doubt() } else { error })
     }

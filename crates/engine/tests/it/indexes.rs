@@ -10,5 +10,6 @@ mod ledgers;
 mod partial_index;
 mod promises;
 mod scalar_indexes;
+mod successors;
 mod trials;
 mod truncated;

@@ -14,7 +14,7 @@
 use crate::IndexError;
 use crate::format::damaged;
 use crate::hot::Hot;
-use crate::words::Words;
+use crate::words::{LINE_WORDS, Words};
 use vicinal_types::Bitmap;
 use zerocopy::{FromBytes, IntoBytes, transmute_ref};
 
@@ -113,6 +113,21 @@ impl Blocks {
     /// them.
     pub(crate) fn hot_copy(&self, copied: &dyn Fn(bytes::Bytes)) -> Option<Self> {
         Self::new(Words::new(Hot::copy(self.words.bytes(), copied)?)?, self.layout)
+    }
+
+    /// A copy with new numbers for the rows. Each list starts a new block, and `counts` has their rows.
+    pub(crate) fn renumbered(&self, counts: &[u32], new_rows: &[u32]) -> Self {
+        let words = Words::at_multiple(self.words.get().len(), LINE_WORDS, |words| {
+            words.copy_from_slice(self.words.get());
+            let mut blocks = BlockMut::all(words, self.layout);
+            for count in counts.iter().map(|count| *count as usize) {
+                for (first, block) in (0..count).step_by(LANES).zip(&mut blocks) {
+                    let rows = block.columns[ROW].iter_mut().take(count - first);
+                    rows.for_each(|row| *row = new_rows[*row as usize]);
+                }
+            }
+        });
+        Self { words, layout: self.layout }
     }
 
     /// The blocks of a range.

@@ -41,6 +41,7 @@ mod query;
 mod records;
 mod regions;
 mod rehearsal;
+mod renumbering;
 mod repair;
 mod shared;
 mod short;
@@ -152,6 +153,10 @@ impl Graph {
 
     pub(crate) fn params(&self) -> GraphParams {
         self.params
+    }
+
+    pub(crate) fn row_count(&self) -> u32 {
+        self.rows
     }
 
     pub(crate) fn bytes(&self) -> usize {

@@ -55,6 +55,11 @@ impl Truncated {
         self.params
     }
 
+    /// The same with another inner index, which is over these vectors.
+    pub(super) fn with_inner(&self, inner: Index, vectors: &Vectors) -> Result<Self, IndexError> {
+        Ok(Self { params: self.params, inner, prefixes: vectors.prefixes(self.params.dimensions)? })
+    }
+
     pub(super) fn hot_copy(&self, copied: &dyn Fn(Bytes)) -> Option<Self> {
         let (inner, prefixes) = (self.inner.hot_copy(copied)?, self.prefixes.clone());
         Some(Self { params: self.params, inner, prefixes })

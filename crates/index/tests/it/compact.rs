@@ -3,7 +3,7 @@
 use crate::data::{Random, build_as, clustered, exact, l2, open, pool, recall, search, store};
 use std::path::Path;
 use vicinal_index::{
-    Calibration, Former, Index, IndexError, IndexParams, Known, Progress, Section, Vectors,
+    Calibration, Former, Index, IndexError, IndexParams, Known, Progress, RowMap, Section, Vectors,
     calibrate, section,
 };
 use vicinal_types::{Among, Bitmap, Cancel, GraphCodes, GraphParams, RecallCurve};
@@ -64,8 +64,10 @@ fn graphs_of_both_kinds_merge_into_either() {
     ];
     let kept: Vec<u32> = (0..2_000).collect();
     for params in [COMPACT, inlined] {
-        let formers =
-            [Former::of(&parts[0], &kept, 0), Former::of(&parts[1], &kept[..1_000], 2_000)];
+        let formers = [
+            Former::of(&parts[0], RowMap::consecutive(&kept, 0)),
+            Former::of(&parts[1], RowMap::consecutive(&kept[..1_000], 2_000)),
+        ];
         let known = Known::Formers(formers.map(|former| former.expect("a graph")).into());
         let merged = Index::build_knowing(
             &params,

@@ -5,7 +5,7 @@ use crate::data::{Random, build_as, clustered, exact, l2, mask, pool, recall, st
 use std::sync::LazyLock;
 use vicinal_index::{
     Attempt, Extension, ExtensionSearch, Former, GrowingRows, Guide, Index, Judge, Known, Neighbor,
-    Progress, Scratch, Search, Vectors, Vicinity,
+    Progress, RowMap, Scratch, Search, Vectors, Vicinity,
 };
 use vicinal_types::{Bitmap, Cancel, ElementType, Metric, VectorType};
 
@@ -159,10 +159,12 @@ impl Pair {
         let rows = Vectors::new(old.vector_type(), bytes.into()).expect("whole rows");
         let all = Vec::from_iter(0..self.fresh.len());
         let formers = vec![
-            Former::of(&self.base, kept, 0).expect("a graph"),
+            Former::of(&self.base, RowMap::consecutive(kept, 0)).expect("a graph"),
             match built {
-                Some(built) => Former::of(built, &all, old.len()).expect("a graph"),
-                None => self.extension.former(&self.base, &all, old.len()),
+                Some(built) => {
+                    Former::of(built, RowMap::consecutive(&all, old.len())).expect("a graph")
+                }
+                None => self.extension.former(&self.base, RowMap::consecutive(&all, old.len())),
             },
         ];
         let known = Known::of(formers, &COMPACT, rows.len());

@@ -25,6 +25,7 @@ mod multi;
 mod paged;
 mod range;
 mod recall;
+mod renumbering;
 mod rivals;
 mod scanned;
 mod shapes;

@@ -3,7 +3,7 @@
 use crate::data::{
     Random, build_as, changed, exact, l2, mean_recall, open, recall, recall_curve, search, store,
 };
-use vicinal_index::{Former, Index, IndexError, IndexParams, Known, Vectors, section};
+use vicinal_index::{Former, Index, IndexError, IndexParams, Known, RowMap, Vectors, section};
 use vicinal_types::{
     Bitmap, ElementType, FlatCodes, GraphCodes, GraphParams, HnswCodes, HnswParams, IvfCodes,
     IvfParams, Metric, VectorType,
@@ -195,7 +195,7 @@ fn it_stores_no_copy_of_the_rows_and_starts_only_from_graphs_like_itself() {
     assert!(bytes(&all[1]) * 2 < bytes(&all[0]), "{:?}", all.each_ref().map(bytes));
     let kept: Vec<u32> = (0..rows.len()).collect();
     for (from, to) in (0..3).flat_map(|from| (0..3).map(move |to| (from, to))) {
-        let formers = Vec::from_iter(Former::of(&all[from], &kept, 0));
+        let formers = Vec::from_iter(Former::of(&all[from], RowMap::consecutive(&kept, 0)));
         let known = Known::of(formers, &all[to].params(), rows.len());
         assert_eq!(matches!(known, Known::Formers(_)), from == to, "{from} to {to}");
     }

@@ -16,6 +16,7 @@ fn segments(rows: &[(u64, u64)]) -> Vec<SegmentFigures> {
         dropped_bytes: 0,
         has_other_forms: false,
         lacks_index: false,
+        host: None,
         column_bytes: 0,
     };
     (1..).zip(rows).map(figures).collect()
@@ -66,6 +67,19 @@ fn beside_writes_a_rewrite_takes_smaller_segments_along() {
 }
 
 #[test]
+fn the_rewrite_of_a_host_takes_all_its_successors_along() {
+    let rows = [[(80_000, 30_000), (50_000, 0)].as_slice(), &[(1_000, 0); 30]].concat();
+    let mut figures = segments(&rows);
+    figures[2..].iter_mut().for_each(|of| of.host = Some(SegmentId(1)));
+    figures[31].host = Some(SegmentId(2));
+    for writes in [Writes::Going, Writes::Quiet] {
+        let merged = choose_merge(&figures, TARGET, writes).expect("a rewrite").segments;
+        let is_merged = |id| merged.contains(&SegmentId(id));
+        assert!(is_merged(1) && (3..32).all(is_merged) && !is_merged(2), "{merged:?}");
+    }
+}
+
+#[test]
 fn a_segment_without_its_index_joins_only_a_rewrite() {
     let merged = |first, writes| {
         let mut segments = segments(&[first, (16_000, 0)]);
@@ -87,6 +101,7 @@ fn columns_of_texts_that_no_array_could_hold_stay_apart() {
             dropped_bytes: 0,
             has_other_forms: false,
             lacks_index: false,
+            host: None,
             column_bytes: gib << 30,
         })
     };
@@ -112,6 +127,7 @@ fn segments_of_which_much_is_dropped_are_written_anew_after_those_of_deleted_row
             dropped_bytes: rows * dropped,
             has_other_forms: false,
             lacks_index: false,
+            host: None,
             column_bytes: 0,
         };
         let figures: Vec<_> = (1..).zip(segments).map(figures).collect();
@@ -149,6 +165,7 @@ fn small_segments_wait_for_others_of_their_size() {
         dropped_bytes: 0,
         has_other_forms: false,
         lacks_index: false,
+        host: None,
         column_bytes: 0,
     };
     assert_eq!(
@@ -204,7 +221,7 @@ proptest! {
             prop_assert!(merge.segments.len() == 1 || rows <= 400_000, "{merge:?} has {rows} rows");
             all.retain(|segment| !of_merge(segment));
             if rows > 0 {
-                let figures = SegmentFigures { id: SegmentId(next), rows, deleted_rows: 0, bytes: rows * 512, dropped_bytes: 0, has_other_forms: false, lacks_index: false, column_bytes: 0 };
+                let figures = SegmentFigures { id: SegmentId(next), rows, deleted_rows: 0, bytes: rows * 512, dropped_bytes: 0, has_other_forms: false, lacks_index: false, host: None, column_bytes: 0 };
                 all.push(figures);
             }
         }

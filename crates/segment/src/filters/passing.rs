@@ -19,6 +19,11 @@ pub struct Passing {
     pub found: Option<Arc<FilterHistory>>,
     /// An index of only these rows, to be searched instead of the segment's.
     pub partial: Option<Arc<PartialIndex>>,
+    /// The rows that the partial index lacks, if there are any. They are scanned.
+    pub beside_partial: Option<Arc<Bitmap>>,
+    /// How many are proxies whose successors pass, although they themselves did not. The statistics, and all
+    /// that was made from them, know nothing of these rows.
+    pub newcomers: u64,
 }
 
 /// The rows that pass, and the statistics of searches among them.
@@ -33,6 +38,28 @@ impl Passing {
         };
         let density = Density::strewn(segment.live_count(), rows.into());
         Self { rows: live.clone(), count: density.count, density, ..Self::default() }
+    }
+
+    /// All rows that a search for vectors compares: the live ones without the successors, and the proxies.
+    pub fn searched(segment: &SegmentView) -> Self {
+        let Some(succession) = segment.succession() else { return Self::live(segment) };
+        let count = segment.searched_count();
+        let len = segment.row_count().into();
+        let rows = (count < len).then(|| Arc::clone(succession.searched()));
+        Self { rows, count, density: Density::strewn(count, len), ..Self::default() }
+    }
+
+    /// Takes the rows that a search for vectors compares in place of the live ones.
+    pub(crate) fn compare(&mut self, rows: Bitmap) {
+        let newcomers = self.found.as_ref().map_or(0, |found| rows.count_outside(found.rows()));
+        *self =
+            Self { newcomers: newcomers as u64, ..Self::some(Arc::new(rows), self.found.take()) };
+        self.rows.take_if(|rows| rows.len() as u64 == self.count);
+    }
+
+    /// How many of the rows are in the partial index, or all if there is none.
+    pub(crate) fn indexed_count(&self) -> u64 {
+        self.count - self.beside_partial.as_ref().map_or(0, |rows| rows.count() as u64)
     }
 
     /// Those among some consecutive rows, ascending.

@@ -4,12 +4,15 @@
 //! Such a graph extends that of a sealed segment if one is suitable. Otherwise it stands alone.
 
 mod audits;
+mod passing_over;
 
 use super::MemoryView;
 use crate::auditor::Auditor;
 use crate::index_forms::IndexForms;
 use crate::rows::Stretch;
-use std::sync::atomic::{AtomicBool, Ordering};
+use parking_lot::Mutex;
+use passing_over::Passed;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use vicinal_index::{
     Attempt, Extension, ExtensionSearch, Gauge, GrowingHnsw, GrowingRecords, GrowingRows, Guide,
@@ -41,6 +44,19 @@ pub struct GrowingGraph {
     pub(crate) auditor: Auditor,
     /// Whether a search has lately walked it from the start.
     is_walked: AtomicBool,
+    /// Rank: a leaf.
+    passed: Mutex<Passed>,
+    /// How many rows it has left out.
+    left_out: AtomicU32,
+}
+
+/// What became of a row in a graph.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Insertion {
+    /// Its neighbours were searched for.
+    Linked,
+    /// It is a successor, or shares the vertex of its earlier version.
+    Passed,
 }
 
 /// The first rows of a view, all of which are in its graph.
@@ -103,8 +119,16 @@ impl GrowingGraph {
 
     fn of(column: ColumnId, params: IndexParams, graph: Kind, sample: &Vectors) -> Self {
         let gauge = Gauge::new(sample);
-        let is_walked = AtomicBool::new(false);
-        Self { column, params, graph, gauge, auditor: Auditor::default(), is_walked }
+        Self {
+            column,
+            params,
+            graph,
+            gauge,
+            auditor: Auditor::default(),
+            is_walked: AtomicBool::new(false),
+            passed: Mutex::default(),
+            left_out: AtomicU32::new(0),
+        }
     }
 
     /// The keeper of its ledger.
@@ -165,7 +189,7 @@ impl GrowingGraph {
     /// Describes it for the planner, if `rows` of its segment's `all` rows are not deleted.
     pub(crate) fn indexed<'a>(&self, verdicts: &'a Verdicts, rows: u64, all: u32) -> Indexed<'a> {
         Indexed {
-            deleted: u64::from(all).saturating_sub(rows),
+            deleted: u64::from(all.saturating_sub(self.left_out())).saturating_sub(rows),
             has_codes: false,
             calibration: self.params.has_records().then_some(OF_RECORDS),
             verdicts: Some(verdicts),
@@ -180,25 +204,36 @@ impl GrowingGraph {
 
     /// Bytes used by the inserted rows. The rest of the allocation was never touched.
     pub fn bytes(&self) -> usize {
-        match &self.graph {
+        let of_graph = match &self.graph {
             Kind::Extension { fresh, .. } => fresh.bytes(),
             Kind::Records(graph) => graph.bytes(),
             Kind::Hnsw(graph) => {
                 graph.bytes() / graph.capacity().max(1) as usize * graph.inserted() as usize
             }
-        }
+        };
+        of_graph + self.passed.lock().bytes()
     }
 
     /// Inserts the next row of the view; one caller at a time. An extension whose base is gone takes none.
     ///
     /// # Errors
     /// [`IndexError::NoMemory`] if the system is out of memory.
-    pub fn insert_next(&self, view: &MemoryView) -> Result<(), IndexError> {
+    pub fn insert_next(&self, view: &MemoryView) -> Result<Insertion, IndexError> {
+        if self.pass_over_next(view) {
+            return Ok(Insertion::Passed);
+        }
+        let new = self.inserted();
+        self.link_next(view)?;
+        self.note_link(view, new);
+        Ok(Insertion::Linked)
+    }
+
+    fn link_next(&self, view: &MemoryView) -> Result<(), IndexError> {
         let row = |row| vector(view, self.column, row);
         match &self.graph {
             Kind::Extension { fresh, base } => {
                 if let Some(base) = base.upgrade() {
-                    fresh.insert_next(&base.index(), row, view.live.as_deref());
+                    fresh.insert_next(&base.index(), row, view.searched().map(|rows| &**rows));
                 }
                 Ok(())
             }

@@ -13,7 +13,7 @@ pub struct Retained {
     pub memory: Arc<MemoryView>,
     /// The row in memory of each sealed row, ascending.
     kept: Arc<[u32]>,
-    /// The rows in memory that are not deleted.
+    /// The rows in memory that are neither deleted nor successors.
     pub live: Option<Arc<Bitmap>>,
 }
 
@@ -25,7 +25,7 @@ impl Retained {
         if memory.graphs.is_empty() || !memory.graphs.iter().all(has_most) {
             return None;
         }
-        let live = memory.live.clone();
+        let live = memory.searched().cloned();
         Some(Self { memory: Arc::new(memory), kept: kept.into(), live })
     }
 
@@ -42,9 +42,9 @@ impl Retained {
         Some(u32::try_from(place).expect("rows have 32-bit offsets"))
     }
 
-    /// Maps sealed row numbers to row numbers in memory.
-    pub fn rows_of(&self, sealed: &[u32]) -> Vec<u32> {
-        sealed.iter().map(|&row| self.kept[row as usize]).collect()
+    /// The row in memory of each sealed row.
+    pub fn memory_rows(&self) -> &[u32] {
+        &self.kept
     }
 
     /// Bytes of memory that it holds.

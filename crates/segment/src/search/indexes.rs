@@ -76,7 +76,9 @@ impl Question {
             return Ok(Attempt::default());
         };
         let index = built.index();
-        let known = passing.found.as_ref().and_then(|found| found.known(built));
+        // What an index knows of a filter holds only for subsets of its rows.
+        let history = passing.found.as_ref().filter(|_| passing.newcomers == 0);
+        let known = history.and_then(|history| history.known(built));
         let searched = Searched {
             index: &index,
             vectors: &part.vectors,
@@ -111,7 +113,8 @@ impl Question {
         buffers: &mut Buffers,
     ) -> Result<Attempt, Stopped> {
         let passing = &target.part.passing;
-        let mask = partial.mask(passing.rows.as_deref(), passing.count).map(Arc::new);
+        let count = passing.indexed_count();
+        let mask = partial.mask(passing.rows.as_deref(), count).map(Arc::new);
         let index = partial.index();
         let searched = Searched {
             index,
@@ -120,15 +123,10 @@ impl Question {
             allowed: mask.as_ref(),
             known: None,
             is_extended: false,
-            passing: passing.count,
+            passing: count,
         };
         let replan = |wanted| {
-            self.choose(
-                &partial.indexed(&partial.auditor.verdicts()),
-                passing.count,
-                wanted,
-                self.cost,
-            )
+            self.choose(&partial.indexed(&partial.auditor.verdicts()), count, wanted, self.cost)
         };
         let mut found = self.widen(EffortUnit::of(&index.params()), target, replan, |round| {
             self.ask(query, &searched, round, buffers)

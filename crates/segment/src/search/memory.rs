@@ -39,16 +39,17 @@ impl Question {
     pub fn retained<'a>(&self, sealed: &'a SealedView) -> Option<&'a Retained> {
         let retained = sealed.retained.as_ref().filter(|_| self.filter.is_none())?;
         let is_used = sealed.index(self.column).is_none()
+            && sealed.proxy_count() == 0
             && retained.memory.graph(self.column).is_some()
             && self.zero_rows(&sealed.file.rows).is_none();
         is_used.then_some(retained)
     }
 
-    /// The live rows of all tenants in a segment, of which so many pass.
+    /// The searched rows of all tenants in a segment, of which so many pass.
     fn rows_of(&self, memory: &MemoryView, passing: u64) -> u64 {
         match (&self.filter, memory.masked) {
             (None, None) => passing,
-            (_, masked) => memory.live_count() + masked.unwrap_or(0),
+            (_, masked) => memory.searched_count() + masked.unwrap_or(0),
         }
     }
 

@@ -37,11 +37,12 @@ impl Question {
         &self,
         query: &[u8],
         sealed: &SealedView,
+        allowed: Option<&Bitmap>,
         target: Target<'_>,
         buffers: &mut Buffers,
     ) -> Result<u64, Stopped> {
         let Some(column) = sealed.file.rows.vectors(self.column) else { return Ok(0) };
-        let (mut work, allowed) = (Work::default(), target.allowed());
+        let mut work = Work::default();
         let (k, rows) =
             (target.k, target.portion.rows.clone().unwrap_or(0..sealed.file.rows.len()));
         let Buffers { scratch, top, found, competes, .. } = buffers;

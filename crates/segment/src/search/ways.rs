@@ -4,7 +4,9 @@ use super::{Question, SegmentPlan};
 use crate::filters::Passing;
 use crate::pack::FarColumns;
 use crate::sealed::{BuiltIndex, PartialIndex, SealedView};
-use crate::view::SegmentView;
+use crate::view::{SegmentView, View};
+use std::borrow::BorrowMut;
+use std::sync::Arc;
 use vicinal_index::FarLists;
 use vicinal_planner::{
     Calibration, Candidates, DiskReads, EffortUnit, FarForecast, FarListFacts, FarSegment, Indexed,
@@ -19,7 +21,7 @@ const RECALL_EASY: f32 = 0.98;
 const ONWARD_ONE_IN: u64 = 32;
 
 impl Question {
-    /// The rows of a segment that may be found, and their partial index, if any.
+    /// The live rows of a segment that may be found. A plan needs them [as they are compared](Self::compared).
     pub fn passing(&self, segment: &SegmentView) -> Result<Passing> {
         if !segment.has_vectors(self.column) {
             return Ok(Passing::default());
@@ -28,23 +30,42 @@ impl Question {
             Some(filter) => filter.passing(segment, &self.cancel)?,
             None => Passing::live(segment),
         };
-        let mut passing = self.comparable(segment, passing);
-        if let (SegmentView::Sealed(sealed), Some(found)) = (segment, &passing.found) {
-            let partial = sealed.index(self.column).and_then(|built| built.partial.get(found));
-            let partial = partial.filter(|partial| partial.suits(sealed));
-
-            passing.partial =
-                partial.filter(|partial| self.is_promised(partial, segment, passing.count));
-        }
-        Ok(passing)
+        Ok(self.comparable(segment, passing))
     }
 
-    /// Every way through a segment, given the rows that pass.
+    /// Turns the live rows that may be found in each segment into those that are compared, and gives them their
+    /// partial indexes.
+    pub fn compared(&self, view: &View, passing: &mut [impl BorrowMut<Passing>]) {
+        view.pass_to_proxies(passing);
+        for (segment, passing) in view.segments.iter().zip(passing) {
+            self.add_partial_index(segment, passing.borrow_mut());
+        }
+    }
+
+    fn add_partial_index(&self, segment: &SegmentView, passing: &mut Passing) {
+        let (SegmentView::Sealed(sealed), Some(found)) = (segment, &passing.found) else { return };
+        let partial = sealed.index(self.column).and_then(|built| built.partial.get(found));
+        let Some(partial) = partial.filter(|partial| partial.suits(sealed)) else { return };
+        let mut beside = None;
+        if sealed.proxy_count() > 0 {
+            let Some(lacking) = passing.rows.as_ref().and_then(|rows| partial.lacking(rows)) else {
+                return;
+            };
+            beside = Some(lacking).filter(|rows| rows.count() > 0);
+        }
+        let count = passing.count - beside.as_ref().map_or(0, |rows| rows.count() as u64);
+        if self.is_promised(&partial, segment, count) {
+            passing.partial = Some(partial);
+            passing.beside_partial = beside.map(Arc::new);
+        }
+    }
+
+    /// Every way through a segment, given the rows that are [compared](Self::compared).
     pub fn candidates(&self, segment: &SegmentView, passing: &Passing) -> Candidates {
         if let Some(partial) = &passing.partial {
             return self.partial_ways(
                 segment,
-                passing.count,
+                passing.indexed_count(),
                 partial.indexed(&partial.auditor.verdicts()),
             );
         }
@@ -60,7 +81,7 @@ impl Question {
         let graph = self.memory_of(segment).and_then(|memory| memory.graph(self.column));
         // A graph also has the rows that a tenant's view masks.
         let masked = self.memory_of(segment).and_then(|memory| memory.masked).unwrap_or(0);
-        let rows = segment.live_count() + masked;
+        let rows = segment.searched_count() + masked;
         let index = match (graph, segment) {
             (Some(graph), _) => {
                 verdicts = graph.auditor.verdicts();
@@ -147,7 +168,7 @@ impl Question {
         indexed: Indexed<'_>,
     ) -> Candidates {
         let k = self.first_k(indexed.unit());
-        let rows = segment.live_count();
+        let rows = segment.searched_count();
         let (passing, index) = (Density::strewn(passing, rows), Some(indexed));
         self.ways(k, Segment { rows, passing, index, row: self.cost, is_coded: false })
             .by_partial_index()
@@ -224,11 +245,11 @@ pub(super) fn file_indexed<'a>(
 ) -> Indexed<'a> {
     let index = built.index();
     Indexed {
-        deleted: sealed.deleted_count.into(),
+        deleted: u64::from(sealed.file.rows.len()) - sealed.searched_count(),
         has_lists: index.has_lists(),
         shared_bits: index.shared_bits(),
         calibration: built.curves.first().map(Calibration::of),
         verdicts: Some(verdicts),
-        ..Indexed::new(index.params(), sealed.live_count())
+        ..Indexed::new(index.params(), sealed.searched_count())
     }
 }

@@ -1,5 +1,6 @@
 //! The rows of some tenants in a segment in memory.
 
+use super::hosts::Hosts;
 use crate::memory::{MemoryView, PlacedChunk};
 use std::sync::Arc;
 use vicinal_planner::GROWING_GRAPH_ROWS_MIN;
@@ -16,15 +17,16 @@ impl MemoryView {
     }
 
     /// The segment in which only the rows of some tenants live, unless they have none. Chunks without
-    /// them are left out, unless the graphs are worth keeping. These need the rows' numbers.
-    pub(super) fn narrowed(&self, keys: &[&TenantKey]) -> Option<Self> {
+    /// them are left out, unless the graphs or the proxies are worth keeping. These need the rows' numbers.
+    pub(super) fn narrowed(&self, keys: &[&TenantKey], hosts: &Hosts) -> Option<Self> {
         let masks = self.masks(keys);
         let count: usize = masks.iter().map(|(_, mask)| mask.count()).sum();
         let count = u32::try_from(count).expect("rows have 32-bit offsets");
         if count == 0 || u64::from(count) == self.live_count() {
-            return (count > 0).then(|| self.clone());
+            return (count > 0).then(|| hosts.memory(self.clone()));
         }
-        let is_whole = u64::from(count) >= GROWING_GRAPH_ROWS_MIN && !self.graphs.is_empty();
+        let has_graphs = u64::from(count) >= GROWING_GRAPH_ROWS_MIN && !self.graphs.is_empty();
+        let is_whole = has_graphs || hosts.serve(self.succession.as_deref());
         let row_count = if is_whole {
             self.row_count
         } else {
@@ -37,15 +39,18 @@ impl MemoryView {
             chunks.push(PlacedChunk { first_row, chunk: Arc::clone(&placed.chunk) });
             next += placed.chunk.len();
         }
-        Some(Self {
+        let succession = self.succession.as_ref().filter(|_| is_whole);
+        let succession = succession.map(|all| Arc::new(all.within(0..row_count, &live)));
+        Some(hosts.memory(Self {
+            succession,
             chunks: if is_whole { self.chunks.clone() } else { chunks },
-            graphs: if is_whole { self.graphs.clone() } else { Vec::new() },
-            masked: Some(if is_whole { self.live_count() - u64::from(count) } else { 0 }),
+            graphs: if has_graphs { self.graphs.clone() } else { Vec::new() },
+            masked: Some(if has_graphs { self.live_count() - u64::from(count) } else { 0 }),
             live: Some(Arc::new(live)),
             deleted_count: row_count - count,
             row_count,
             ..*self
-        })
+        }))
     }
 
     /// The chunks that have live rows of some tenants, each with these rows.

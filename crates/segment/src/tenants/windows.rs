@@ -33,6 +33,7 @@ impl SealedView {
             live: live.map(|live| Arc::new(live.cut(first, len))),
             deleted_count,
             retained: None,
+            succession: None,
         }
     }
 
@@ -43,7 +44,8 @@ impl SealedView {
         self.live.as_ref().map_or(len, |live| u32::try_from(count(live)).unwrap_or(len))
     }
 
-    /// Deletes the rows of a run that has moved to another segment, as far as they live.
+    /// Deletes the rows of a run that has moved to another segment, as far as they live. The caller must
+    /// free their proxies.
     pub fn hide(&mut self, run: Range<u32>) {
         for row in run {
             if self.is_live(row) {

@@ -192,7 +192,7 @@ impl Shard {
         let Some(view) = self.served(id) else { return Ok(0) };
         let Some(built) = column.and_then(|column| view.index(column)) else { return Ok(0) };
         let lost = built.index().unreachable_rows(&mut || pace.rest())?;
-        let count = lost.iter().filter(|row| view.is_live(*row)).count() as u64;
+        let count = lost.iter().filter(|row| view.is_in_use(*row)).count() as u64;
         if count > 0 {
             self.indexes.distrust_others(id);
         }
@@ -207,6 +207,7 @@ impl Shard {
         }
         let mut state = self.base.state.write();
         state.sealed.retain(|of| of.view.file.id != entry.id);
+        state.settle_proxies(|_| None);
         state.damaged.push(loss.clone());
         self.base.publish(&mut state);
         drop(state);

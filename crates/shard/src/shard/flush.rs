@@ -316,6 +316,7 @@ impl Shard {
                 live: None,
                 deleted_count: 0,
                 retained: None,
+                succession: None,
             };
             let mut tombstones = frozen.late_tombstones;
             for tombstone in &mut tombstones {
@@ -324,6 +325,11 @@ impl Shard {
                 tombstone.row =
                     order.place(u32::try_from(place).expect("rows have 32-bit offsets"));
                 view.delete(tombstone.row);
+            }
+            if frozen.view.succession.is_some() {
+                let source = |row| order.sources().map_or(row, |sources| sources[row] as usize);
+                let proxies = (0..kept.len()).map(|row| frozen.view.proxy_of(kept[source(row)]));
+                view.set_proxies(proxies.collect());
             }
             // The interim already has these deletions, and is told of later ones.
             let interims = state.sealed.iter().filter(|of| of.view.retained.is_some()).count();

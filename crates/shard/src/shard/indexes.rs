@@ -13,6 +13,7 @@ mod offers;
 mod origin;
 mod partial;
 mod postings;
+mod renumbering;
 mod scalar;
 mod shadow;
 mod turns;
@@ -99,8 +100,23 @@ impl Indexes {
         self.is_holding.store(is_holding, Ordering::Release);
     }
 
-    fn is_holding(&self) -> bool {
+    pub(super) fn is_holding(&self) -> bool {
         self.is_holding.load(Ordering::Acquire)
+    }
+
+    /// Whether a segment needs no vector index, since its rows have proxies or are deleted by now, but for a few
+    /// that are scanned.
+    pub fn is_represented(&self, view: &SealedView) -> bool {
+        (!view.all_hosts().is_empty() || view.live_count() == 0)
+            && !view.has_built_index()
+            && self.are_scanned(view.live_count() - u64::from(view.successor_count()))
+    }
+
+    /// Whether so many rows are too few for an index in any column.
+    pub(super) fn are_scanned(&self, rows: u64) -> bool {
+        let settings = self.base.settings();
+        let mut columns = settings.schema.searched_vectors();
+        rows == 0 || columns.all(|(column, _)| rows < self.base.index_spec(column).flat_below_rows)
     }
 
     /// Whether a segment waits for its first vector index.

@@ -21,12 +21,14 @@
 //!
 //! A replicated shard takes its merges from the log: see `proposals` and `steps`. Merges also move
 //! segments to the store and back: see `moves` and `packs`. And they give large tenants
-//! segments of their own: see `tenants`.
+//! segments of their own: see `tenants`. Updated rows keep their place in the index: see `successors`.
 
 mod allowance;
 mod cost;
 mod deletions;
 mod ended;
+mod figures;
+mod input;
 mod install;
 mod limits;
 mod loads;
@@ -37,17 +39,17 @@ mod packs;
 mod priorities;
 mod proposals;
 mod steps;
+mod successors;
 mod target;
 mod tenants;
 
 use super::base::Base;
 use super::files::Files;
 use super::indexes::Indexes;
-use super::write::SealedState;
 use crate::background::{Background, WorkShare};
 use allowance::paced;
 use deletions::Deletions;
-use output::Input;
+use input::Input;
 use parking_lot::Mutex;
 use priorities::Priorities;
 use std::collections::BTreeMap;
@@ -56,10 +58,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tenants::Sources;
-use vicinal_planner::{
-    DELETED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes, choose_merge,
-};
-use vicinal_segment::{ColumnSizes, SegmentView};
+use vicinal_planner::{Merge, MergeReason, SegmentFigures, SegmentTarget, Writes, choose_merge};
+use vicinal_segment::SegmentView;
 use vicinal_types::{Cancel, Error, Result, SegmentId};
 
 /// After this long without writes, all segments that fit together are merged.
@@ -99,6 +99,8 @@ struct Planned {
     /// Whether the new segment is far.
     is_far: bool,
     is_running: bool,
+    /// The deletions that it leaves out, unless the log has decided it.
+    deletions: Deletions,
     /// Rows that it copies; 0 until it runs.
     rows: u64,
     /// Bytes of memory that it takes, estimated.
@@ -283,7 +285,10 @@ impl Merges {
         if let Some(merge) = self.next_tenant(&is_offered, deletions, writes) {
             return Some(merge);
         }
-        let figures = self.figures(deletions);
+        let mut figures = self.figures(deletions);
+        if writes == Writes::Going {
+            self.wait_for_burst(&mut figures);
+        }
         self.fitting_merge(figures, deletions, &|figures, target| {
             choose_merge(figures, target, writes)
         })
@@ -354,63 +359,6 @@ impl Merges {
         merges.min_by_key(|merge| merge.reason == MergeReason::Small)
     }
 
-    /// The segments that may be merged. One with enough deleted rows is merged at once, or after the
-    /// next flush if that many rows were deleted since the last one.
-    fn figures(&self, deletions: Deletions) -> Vec<SegmentFigures> {
-        let (view, mut ready, mut unindexed) = (self.base.view(), Vec::new(), Vec::new());
-        for segment in &view.segments {
-            let SegmentView::Sealed(sealed) = segment else { continue };
-            let id = sealed.file.id;
-            if !self.base.is_misplaced(sealed) && self.is_readable(sealed) && !self.is_merging(id) {
-                let rows = u64::from(sealed.file.rows.len());
-                let is_heavy = u64::from(sealed.deleted_count) * DELETED_ONE_IN > rows;
-                ready.push(id);
-                unindexed
-                    .extend((!is_heavy && !self.indexes.has_vector_indexes(sealed)).then_some(id));
-            }
-        }
-        let mut figures = self.figures_of(&ready, deletions, deletions == Deletions::Durable);
-        figures.iter_mut().for_each(|of| of.lacks_index = unindexed.contains(&of.id));
-        figures
-    }
-
-    /// The figures of some segments. With `waits`, those are left out whose deletions should be
-    /// flushed first.
-    fn figures_of(
-        &self,
-        ready: &[SegmentId],
-        deletions: Deletions,
-        waits: bool,
-    ) -> Vec<SegmentFigures> {
-        let schema = &self.base.settings().schema;
-        let state = self.base.state.read();
-        // Wait while writes in the log's tail read dropped columns, because a merge removes those.
-        if deletions == Deletions::Durable && !state.may_drop_columns(schema) {
-            return Vec::new();
-        }
-        let scalars = || schema.scalars().map(|(column, scalar, _)| (column, scalar));
-        let sealed = state.sealed.iter().filter(|of| ready.contains(&of.view.file.id));
-        let durable = |of: &SealedState| of.tombstones_up_to(state.durable).len() as u64;
-        let is_due = |of: &&SealedState| {
-            let since = of.tombstones.len() as u64 - durable(of);
-            let rows = u64::from(of.view.file.rows.len());
-            !waits || since * DELETED_ONE_IN <= rows
-        };
-        let figures = sealed.filter(is_due).map(|of| SegmentFigures {
-            id: of.view.file.id,
-            rows: u64::from(of.view.file.rows.len()),
-            deleted_rows: u64::from(of.view.deleted_count)
-                - (of.tombstones.len() - of.tombstones_up_to(deletions.end(&state)).len()) as u64,
-            bytes: of.view.file.file_bytes
-                + of.view.file.rows.far.as_ref().map_or(0, |far| far.value_bytes()),
-            column_bytes: ColumnSizes::largest(&[&of.view.file.sizes], scalars()),
-            dropped_bytes: of.view.file.dropped_bytes(schema),
-            has_other_forms: of.view.file.has_other_forms(schema),
-            lacks_index: false,
-        });
-        figures.collect()
-    }
-
     /// Queues a merge. Returns whether there was room for it.
     fn queue_merge(self: &Arc<Self>, background: &Arc<Background>, merge: Merge) -> bool {
         let is_far = self.goes_far(&merge.segments);
@@ -423,6 +371,7 @@ impl Merges {
         let cancel = self.base.cancel.part();
         let (bytes, cancel_it) = (work.memory, cancel.clone());
         let planned = Planned {
+            deletions: self.deletions_of(&segments),
             merge,
             is_far,
             is_running: false,
@@ -532,10 +481,11 @@ impl Merges {
         cancel.check()?;
         self.files.check_manifest()?;
         let is_it = |planned: &&Planned| planned.merge.segments == segments;
-        let tenant =
-            self.queue.lock().planned.iter().find(is_it).and_then(|of| of.merge.tenant.clone());
+        let read = |of: &Planned| (of.merge.tenant.clone(), of.deletions);
+        let planned = self.queue.lock().planned.iter().find(is_it).map(read);
+        let (tenant, deletions) = planned.unwrap_or((None, Deletions::Durable));
         let sources = Sources { segments, tenant: tenant.as_ref() };
-        let Some(inputs) = self.inputs(sources, Deletions::Durable) else { return Ok(0) };
+        let Some(inputs) = self.inputs(sources, deletions) else { return Ok(0) };
         let rows: usize = inputs.iter().map(Input::kept_count).sum();
         let mut is_far = false;
         for planned in &mut self.queue.lock().planned {
@@ -576,7 +526,7 @@ impl Merges {
         let inputs = self.files.without_tombstones(inputs).into_iter().zip(moved);
         drop(state);
         let input = |((view, deleted), moved): ((_, Vec<_>), Vec<_>)| {
-            Input::new(view, (&deleted, &moved), sources.tenant)
+            Input::new(view, &deleted, &moved, sources.tenant)
         };
         Some(inputs.map(input).collect())
     }

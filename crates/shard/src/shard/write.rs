@@ -13,6 +13,7 @@ mod notes;
 mod proposing;
 mod requests;
 mod state;
+mod successors;
 mod trial;
 mod update;
 

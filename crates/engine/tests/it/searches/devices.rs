@@ -11,7 +11,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
-use vicinal_engine::{DeviceOptions, Engine, EngineOptions, RowFilter, Search, SearchAnswer};
+use vicinal_engine::{
+    DeviceOptions, Engine, EngineOptions, RowFilter, Search, SearchAnswer, Write,
+};
 use vicinal_filter::Expression;
 use vicinal_index::{
     Accelerator, AcceleratorError, Batch, Candidates, Clustering, DeviceState, DeviceWorkError,
@@ -20,7 +22,8 @@ use vicinal_index::{
 use vicinal_planner::MachineProfile;
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, Clock, ErrorKind, Ids, Metric, Result, SystemClock, VectorInput, VectorType,
+    Cancel, Clock, Effort, ErrorKind, Ids, IndexKind, IndexSpec, Metric, Result, SystemClock,
+    VectorInput, VectorType,
 };
 
 const ROWS: i64 = 600;
@@ -262,6 +265,39 @@ fn answers_are_the_same_whatever_the_device_does() {
         insert(engine, &range(ROWS..ROWS + 50), 0).expect("rows in memory");
     }
     (0..20).for_each(|first| check(first * 31));
+}
+
+#[test]
+fn a_device_answers_with_the_present_versions_of_updated_rows() {
+    let device = Held::new(Faults::default());
+    let engine = engine(&device, DeviceOptions::default());
+    let (_disk, alone) = fixture::engine();
+    engine.drop_collection("", NAME, None).expect("it is there");
+    let mut indexed = spec(Metric::L2);
+    indexed.indexes.insert("v".into(), IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() });
+    engine.create_collection("", indexed, None).expect("a right declaration");
+    for engine in [&engine, &alone] {
+        insert(engine, &range(0..ROWS), 0).expect("rows");
+        flush(engine);
+        let mut rows = fixture::rows(&range(100..400), 0);
+        let numbers = (100..400).map(|id| 6_000 - 10 * id);
+        rows.scalars[1].1 = Arc::new(arrow_array::Int64Array::from_iter_values(numbers));
+        engine.write_blocking("", NAME, Write::Upsert(rows), None).expect("new numbers");
+    }
+    for filter in [None, Some(fixture::filter("number < 3000"))] {
+        let columns = vec!["number".to_owned()];
+        let asked = Search { filter, columns, effort: Effort::Exact, k: 50, ..search(1, 7) };
+        let rows = |engine| {
+            let results = fixture::search(engine, asked.clone()).results.into_iter();
+            Vec::from_iter(results.map(|hits| (hits.rows.ids, hits.rows.scalars)))
+        };
+        until("a search goes to the device", || {
+            device.batches.lock().clear();
+            assert_eq!(rows(&engine), rows(&alone));
+            device.batches() == [7]
+        });
+    }
+    engine.close();
 }
 
 #[test]

@@ -12,8 +12,8 @@ use vicinal_engine::{
 };
 use vicinal_storage::{SimDisk, SimObjects};
 use vicinal_types::{
-    Cancel, CollectionSpec, Column, ColumnId, Effort, ElementType, IdType, Ids, Metric, RowBatch,
-    ScalarType, Schema, VectorInput, VectorType,
+    Cancel, CollectionSpec, Column, ColumnId, Effort, ElementType, IdType, Ids, IndexKind,
+    IndexSpec, Metric, RowBatch, ScalarType, Schema, VectorInput, VectorType,
 };
 
 use super::rig::{best, by_parts, found, hits, open, search};
@@ -342,4 +342,37 @@ fn wrong_requests_are_refused_with_the_way_out() {
     engine.hold_level(13).unwrap();
     let error = engine.create_collection("", spec("one"), None).map(drop).unwrap_err();
     assert!(error.message().contains("need feature level 14"), "{error}");
+}
+
+#[test]
+fn a_new_list_is_found_while_its_row_keeps_its_place_in_another_index() {
+    let mut rig = Rig::new(100, &[]);
+    let plain = VectorType::new(2, ElementType::F32, Metric::L2).expect("a type");
+    let columns = vec![
+        Column::multi(TOKENS, "tokens", kind(), true),
+        Column::vector(ColumnId(2), "v", plain),
+    ];
+    let mut spec =
+        CollectionSpec::new("one", Schema::new(IdType::Int64, columns).expect("a schema"));
+    spec.indexes.insert("v".into(), IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() });
+    rig.engine.create_collection("", spec, None).expect("a declaration");
+    let mut inserts = Vec::new();
+    for ids in [0..2_000_i16, 0..300] {
+        let lists = Vec::from_iter(ids.clone().map(|_| rig.list(4)));
+        let points = ids.clone().flat_map(|id| [id % 50, id / 50]).map(f32::from).collect();
+        let rows = RowBatch {
+            ids: Ids::Int(ids.map(i64::from).collect()),
+            vectors: vec![(ColumnId(2), VectorInput::Floats(points))],
+            null_vectors: Vec::new(),
+            scalars: vec![(TOKENS, array(lists.iter()))],
+        };
+        rig.named("one").write_blocking(Write::Upsert(rows), None).expect("a write");
+        rig.flush();
+        inserts.push(rig.engine.stats().index_inserts);
+        for effort in [Effort::Exact, Effort::DEFAULT] {
+            assert_eq!(found(&rig.named("one"), &asked(&lists[7], effort, None))[0].0, 7);
+        }
+    }
+    assert_eq!(inserts, [2_000; 2]);
+    rig.engine.close();
 }

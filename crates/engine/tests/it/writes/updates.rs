@@ -418,7 +418,10 @@ fn an_update_that_would_write_too_many_bytes_is_refused_whole() {
     };
     // The limit is 192 MiB. Each row counts with its text, its offset and a vector of sixteen
     // bytes.
-    refused(words(all()), "3200 rows pass the filter of an update, which may be of 3071 here");
+    refused(
+        words(all()),
+        "3200 rows pass the filter of an update, and the limit for rows of this size is 3071",
+    );
     for part in ["id < 1600", "id >= 1600"] {
         let outcome = write(&engine, Write::Update(words(Selection::Where(condition(part)))));
         assert_eq!(outcome.replaced, 1_600);

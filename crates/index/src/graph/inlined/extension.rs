@@ -43,6 +43,9 @@ use vicinal_types::{Cancel, Stopped};
 /// Every walk also enters at about so many evenly spread vertices. They lead into a topic that the base lacks.
 const LANDMARKS: u32 = 16;
 
+/// Not every row is a vertex, so each landmark is the first one among so many rows.
+const LANDMARK_TRIES: usize = 16;
+
 /// The least effort of a walk over the base that only looks for entries.
 const ENTERING_EFFORT_MIN: usize = 24;
 
@@ -293,8 +296,9 @@ impl Extension {
             let count = self.lists.read(*entry, is_met, &mut some);
             scratch.enter(&some[..count]);
         }
-        let landmarks = (0..visible).step_by((visible / LANDMARKS).next_power_of_two() as usize);
-        for vertex in landmarks.filter(|row| self.is_vertex(*row) && is_met(*row)) {
+        let starts = (0..visible).step_by((visible / LANDMARKS).next_power_of_two() as usize);
+        let next_vertex = |row| (row..visible).take(LANDMARK_TRIES).find(|of| self.is_vertex(*of));
+        for vertex in starts.filter_map(next_vertex).filter(|vertex| is_met(*vertex)) {
             scratch.enter(&[vertex]);
         }
         let links = |vertex: u32, out: &mut [u32; LANES]| {
@@ -307,7 +311,8 @@ impl Extension {
         walk.over_extension(steps, scratch, work)
     }
 
-    fn is_vertex(&self, row: u32) -> bool {
+    /// Whether an inserted row has links of its own.
+    pub fn is_vertex(&self, row: u32) -> bool {
         self.lists.exists(self.base_vertices + row)
     }
 

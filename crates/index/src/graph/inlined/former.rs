@@ -28,7 +28,7 @@ use super::{Extension, Graph, GrowingRecords, lists, partition};
 use crate::duplicates::Duplicates;
 use crate::neighbors::Ranked;
 use crate::random::mix;
-use crate::{IndexError, Vectors, Work};
+use crate::{IndexError, RowMap, Vectors, Work};
 use std::cell::{LazyCell, RefCell};
 use vicinal_types::{Cancel, GraphParams, Stopped};
 
@@ -58,13 +58,12 @@ const FAR_TIMES: f32 = 2.0;
 const FAR_ONE_IN: usize = 8;
 
 /// A graph over rows that go into a new index.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Former<'a> {
     graph: Kind<'a>,
     /// The first dimensions that the graph has, or 0 if it has all.
     pub(crate) dimensions: u32,
-    kept: &'a [u32],
-    first_row: u32,
+    rows: RowMap,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -75,28 +74,17 @@ enum Kind<'a> {
 }
 
 impl<'a> Former<'a> {
-    /// The rows `kept` of a graph, ascending, are those from `first_row` on in the new one.
-    pub(crate) fn built(
-        graph: &'a Graph,
-        dimensions: u32,
-        kept: &'a [u32],
-        first_row: u32,
-    ) -> Self {
-        Self { graph: Kind::Built(graph), dimensions, kept, first_row }
+    pub(crate) fn built(graph: &'a Graph, dimensions: u32, rows: RowMap) -> Self {
+        Self { graph: Kind::Built(graph), dimensions, rows }
     }
 
     /// Like `of`, for a growing graph, which may lack its last rows.
-    pub fn growing(graph: &'a GrowingRecords, kept: &'a [u32], first_row: u32) -> Self {
-        Self { graph: Kind::Growing(graph), dimensions: 0, kept, first_row }
+    pub fn growing(graph: &'a GrowingRecords, rows: RowMap) -> Self {
+        Self { graph: Kind::Growing(graph), dimensions: 0, rows }
     }
 
-    pub(crate) fn extension(
-        fresh: &'a Extension,
-        base: &'a Graph,
-        kept: &'a [u32],
-        first_row: u32,
-    ) -> Self {
-        Self { graph: Kind::Extension { fresh, base }, dimensions: 0, kept, first_row }
+    pub(crate) fn extension(fresh: &'a Extension, base: &'a Graph, rows: RowMap) -> Self {
+        Self { graph: Kind::Extension { fresh, base }, dimensions: 0, rows }
     }
 
     /// Whether building from these graphs is faster than building from scratch, and as good. Those
@@ -152,18 +140,16 @@ impl<'a> Former<'a> {
     }
 
     /// The number of new rows that this graph holds.
-    fn known(&self) -> usize {
+    pub(crate) fn known(&self) -> usize {
         match self.graph {
-            Kind::Built(_) => self.kept.len(),
-            Kind::Growing(_) | Kind::Extension { .. } => {
-                self.kept.partition_point(|&row| row < self.vertices())
-            }
+            Kind::Built(_) => self.rows.count(),
+            Kind::Growing(_) | Kind::Extension { .. } => self.rows.count_below(self.vertices()),
         }
     }
 
     /// The end of this graph's range of new rows, for checking against the row count.
     pub(super) fn end(&self) -> usize {
-        self.first_row as usize + self.kept.len()
+        self.rows.end()
     }
 
     /// Vertices, or rows of a growing graph, some of which are copies.
@@ -177,10 +163,7 @@ impl<'a> Former<'a> {
 
     /// The new row of a vertex: its own, or that of a copy if its own is gone.
     fn row_of(&self, vertex: u32) -> Option<u32> {
-        let new = |row: u32| {
-            let at = self.kept.binary_search(&row).ok()?;
-            Some(self.first_row + number(at))
-        };
+        let new = |row: u32| self.rows.get(row);
         match self.graph {
             Kind::Built(graph) => {
                 let row = graph.order.get()[vertex as usize];
@@ -286,7 +269,7 @@ impl<'a> Heritage<'a> {
         seed: u64,
         cancel: &Cancel,
     ) -> Result<(Places, Self), IndexError> {
-        formers.sort_by_key(|former| std::cmp::Reverse(former.kept.len()));
+        formers.sort_by_key(|former| std::cmp::Reverse(former.rows.count()));
         let vertex_of = duplicates.vertices_of_all(vectors.len());
         let mut place_of = vec![NO_PLACE; vectors.len() as usize];
         let (mut rows, mut homes) = (Vec::with_capacity(vectors.len() as usize), Vec::new());

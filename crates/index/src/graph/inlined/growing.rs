@@ -161,6 +161,21 @@ impl GrowingRecords {
         Ok(())
     }
 
+    /// As [`Extension::pass_next`](super::Extension::pass_next), which also says when it panics.
+    pub fn pass_next(&self, copy_of: Option<u32>) {
+        let _inserting = self.inserter.lock();
+        let new = self.inserted.load(Ordering::Relaxed);
+        assert!(new < self.capacity(), "there is room for row {new}");
+        assert!(new > 0 && copy_of.is_none_or(|of| self.is_vertex(of)), "it follows a vertex");
+        copy_of.inspect(|vertex| self.chains.add(*vertex, new));
+        self.inserted.store(new + 1, Ordering::Release);
+    }
+
+    /// Whether an inserted row has links of its own.
+    pub fn is_vertex(&self, row: u32) -> bool {
+        self.slots.read().get(row).is_some()
+    }
+
     /// Does the work of [`search`](Self::search).
     pub(crate) fn search_with<'v>(
         &self,

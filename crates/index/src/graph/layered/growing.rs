@@ -179,6 +179,16 @@ impl GrowingHnsw {
         self.count(new);
     }
 
+    /// Takes the next row without linking it, so that no walk finds it; one caller at a time.
+    ///
+    /// # Panics
+    /// If there is no room for another row, or it is the first.
+    pub fn pass_next(&self) {
+        let new = self.inserted();
+        assert!((1..self.capacity()).contains(&new), "row {new} follows a vertex, and has room");
+        self.count(new);
+    }
+
     /// Does the work of [`search`](Self::search).
     pub(crate) fn search_with<'v>(
         &self,

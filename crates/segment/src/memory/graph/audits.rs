@@ -40,10 +40,11 @@ impl GrowingGraph {
         if rows.is_power_of_two() {
             self.auditor.amend(|ledger| *ledger = std::mem::take(ledger).grown(2.0));
         }
-        if !self.needs_row_audits() {
+        let members = rows - self.left_out();
+        if !self.needs_row_audits() || members < Auditor::ROWS_MIN {
             return Ok(());
         }
-        let ladder = Indexed::new(self.params, rows.into()).ladder(1, rows.into());
+        let ladder = Indexed::new(self.params, members.into()).ladder(1, members.into());
         let setting = Setting { ladder, allowed: None, rows };
         let asked = Asked::new(vector(view, self.column, rows), setting, Default::default());
         let truth = self.true_neighbors(view, &asked, cancel)?;
@@ -114,7 +115,7 @@ impl GrowingGraph {
             .concat())
     }
 
-    /// Compares queries with the allowed ones of the first rows.
+    /// Compares queries with the allowed ones of the first rows, or else with all of those that it has.
     fn nearest(
         &self,
         view: &MemoryView,
@@ -127,6 +128,8 @@ impl GrowingGraph {
         let mut tops = vec![TopK::new(k); queries.len()];
         let rows = if queries.is_empty() { 0 } else { rows };
         let queries = queries.concat();
+        let members = self.members();
+        let allowed = allowed.or(members.as_deref());
         for Stretch { part, first_row, rows } in view.stretches(self.column, 0..rows) {
             // The range starts at row 0, so each stretch starts at the start of its part.
             let work = &mut Work::default();

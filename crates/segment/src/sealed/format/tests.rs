@@ -72,7 +72,7 @@ fn sealed_with(
 ) -> SegmentFile {
     let mut segment = MemorySegment::new(GroupId(1), SegmentId(1));
     for chunk in chunks {
-        segment.push(chunk);
+        segment.push(chunk, &[]);
     }
     let disk: Arc<dyn Disk> = Arc::new(FileDisk);
     let kept: Vec<u32> = (0..segment.view.row_count).collect();

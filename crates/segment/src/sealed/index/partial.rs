@@ -33,6 +33,9 @@ pub struct PartialIndex {
 }
 
 impl PartialIndex {
+    /// The rows that a search scans beside it at most.
+    pub const LACKING_ROWS_MAX: u64 = 1_024;
+
     /// A partial index of the segment rows `own`, with their vectors. `deleted_count` is the
     /// segment's number of deleted rows at build time.
     pub fn new(
@@ -54,10 +57,21 @@ impl PartialIndex {
             both.map(|word| u64::from(word.count_ones())).sum::<u64>()
         };
         let all = self.rows.len() as u64;
-        let is_fresh =
-            || sealed.live.as_deref().is_none_or(|live| count(live) >= all - all / GONE_ONE_IN);
+        let searched = sealed.succession.as_ref().map(|of| of.searched()).or(sealed.live.as_ref());
+        let is_fresh = || searched.is_none_or(|rows| count(rows) >= all - all / GONE_ONE_IN);
         self.deleted_count == sealed.deleted_count
             || self.deleted_count < sealed.deleted_count && is_fresh()
+    }
+
+    /// Those of some passing rows that it lacks, which are proxies. None if they are too many to be scanned
+    /// beside it, or if many of its own rows no longer pass.
+    pub(crate) fn lacking(&self, passing: &Bitmap) -> Option<Bitmap> {
+        let mut lacking = passing.clone();
+        lacking.subtract(&self.own);
+        let count = lacking.count() as u64;
+        let all = self.rows.len() as u64;
+        let is_fresh = passing.count() as u64 - count >= all - all / GONE_ONE_IN;
+        (is_fresh && count <= Self::LACKING_ROWS_MAX).then_some(lacking)
     }
 
     /// Bytes that it takes.
@@ -97,7 +111,7 @@ impl PartialIndex {
         }
     }
 
-    /// The rows of the index that pass, in its own numbering. `None` means all.
+    /// The rows of the index that pass, in its own numbering, given their `count`. `None` means all.
     pub fn mask(&self, passing: Option<&Bitmap>, count: u64) -> Option<Bitmap> {
         let there = passing.filter(|_| count < self.rows.len() as u64)?;
         Some(places_of(&self.own, there))

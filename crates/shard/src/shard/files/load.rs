@@ -36,6 +36,7 @@ pub(crate) fn open_state(
     });
     let growing = body.layout.as_ref().map_or(body.next_segment, |layout| layout.growing);
     let mut state = State::new(shard, sealed, damaged, requests, body.applied(), growing);
+    state.find_proxies(schema);
     state.splits.clone_from(&body.splits);
     state.flushed_write_micros = body.written_micros;
     state
@@ -96,6 +97,7 @@ pub(crate) fn open_segment(
         live: None,
         deleted_count: 0,
         retained: None,
+        succession: None,
     };
     for tombstone in &tombstones {
         if !view.is_live(tombstone.row) {

@@ -11,7 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
-use vicinal_index::{Index, Known, Progress, Vectors};
+use vicinal_index::{Index, Known, Progress, RowMap, Vectors};
 use vicinal_planner::{Learned, shortfall};
 use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
 use vicinal_types::{Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
@@ -60,7 +60,7 @@ impl Build {
 impl Indexes {
     /// The vector columns of a sealed segment whose index differs from the chosen one.
     pub(crate) fn missing_indexes(&self, view: &SealedView) -> Vec<(ColumnId, IndexParams)> {
-        if self.base.awaits_pack(view) {
+        if self.base.awaits_pack(view) || self.is_represented(view) {
             return Vec::new();
         }
         let settings = self.base.settings();
@@ -307,8 +307,8 @@ impl Indexes {
             return self.install_index(view.file.id, column, None);
         }
         let (progress, cancel) = (&build.progress, &build.cancel);
-        let rows: Vec<u32> = (0..view.file.rows.len()).collect();
-        let origin = Vec::from_iter(Origin::new(view, column, &rows, 0));
+        let rows = RowMap::consecutive(&Vec::from_iter(0..view.file.rows.len()), 0);
+        let origin = Vec::from_iter(Origin::new(view, column, &rows));
         let column_of = (column, &origin[..]);
         let built = self.write_index(&view.file, column_of, &params, progress, cancel, pool)?;
         let Some((file, mut built)) = built else { return Ok(()) };
@@ -386,6 +386,8 @@ impl Indexes {
         let is_of_graphs = u64::from(matches!(known, Known::Formers(_)));
         metrics::counter!("vicinal_index_builds_of_graphs_total").increment(is_of_graphs);
         let background = self.base.background.upgrade();
+        let inserted = vectors.len() as usize - known.placed_rows();
+        background.as_ref().inspect(|background| background.meter().count_inserts(inserted as u64));
         let devices = background.and_then(|background| background.devices().cloned());
         if let (Known::Nothing, Some(devices)) = (&known, devices) {
             known = devices.known(params, vectors, pool, cancel)?;

@@ -8,6 +8,7 @@ use super::Indexes;
 use super::build::params_of;
 use super::inheritance::{Replaced, inherited};
 use crate::background::WorkBytes;
+use crate::write::WriteOutcome;
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -113,9 +114,17 @@ impl Indexes {
         self.counted.searched.lock().1.is_some_and(|at| now < at + SEARCHED_FOR)
     }
 
-    /// Counts rows that were written, and rows that were deleted or replaced.
-    pub(crate) fn count_writes(&self, written: u64, replaced: u64) {
+    /// Counts the rows of some writes, of which so many are successors. Those cost an index nothing, so they have
+    /// no say in its choice.
+    pub(crate) fn count_writes<'a>(
+        &self,
+        outcomes: impl Iterator<Item = &'a WriteOutcome> + Clone,
+        successors: u64,
+    ) {
+        let written: u64 = outcomes.clone().map(|of| of.inserted + of.replaced).sum();
+        let replaced: u64 = outcomes.map(|of| of.replaced + of.deleted).sum();
         self.counted.written.fetch_add(written, Ordering::Relaxed);
+        let [written, replaced] = [written, replaced].map(|rows| rows.saturating_sub(successors));
         self.counted.mix.lock().add(&QueryMix { written, replaced, ..QueryMix::default() });
     }
 
@@ -288,7 +297,7 @@ impl Indexes {
     /// Whether a segment's indexes were chosen under the current declaration and need no
     /// replacement.
     pub fn has_choices(&self, view: &SealedView) -> bool {
-        if self.base.awaits_pack(view) {
+        if self.base.awaits_pack(view) || self.is_represented(view) {
             return true;
         }
         let settings = self.base.settings();

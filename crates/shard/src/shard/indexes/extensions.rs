@@ -32,18 +32,18 @@ impl Indexes {
         if self.base.settings().schema.shard_key().is_some() {
             return None;
         }
-        let graphs = sealed(view).filter_map(|sealed| Some((sealed, sealed.index(column)?)));
+        let graphs = view.sealed().filter_map(|sealed| Some((sealed, sealed.index(column)?)));
         let suits = |(sealed, built): &(&SealedView, &BuiltIndex)| {
             u64::from(sealed.file.rows.len()) >= GROWING_GRAPH_ROWS_MIN && built.is_extensible()
         };
-        graphs.filter(suits).max_by_key(|(sealed, _)| sealed.live_count())
+        graphs.filter(suits).max_by_key(|(sealed, _)| sealed.searched_count())
     }
 
     /// Drops the extensions whose base is gone.
     pub(super) fn drop_baseless(&self) {
         let view = self.base.view();
         let mut graphs = view.segments.iter().filter_map(in_memory).flat_map(|of| &of.graphs);
-        if graphs.any(|graph| lacks_base(graph, sealed(&view).flat_map(|of| &of.indexes))) {
+        if graphs.any(|graph| lacks_base(graph, view.sealed().flat_map(|of| &of.indexes))) {
             let mut state = self.base.state.write();
             Relinked::default().install(&mut state);
             self.base.publish(&mut state);
@@ -58,14 +58,13 @@ impl Indexes {
         cancel: &Cancel,
     ) -> Relinked {
         let view = self.base.view();
-        let replaced = sealed(&view).filter(|of| inputs.contains(&of.file.id));
+        let replaced = view.sealed().filter(|of| inputs.contains(&of.file.id));
         let replaced = Vec::from_iter(replaced.flat_map(|of| &of.indexes));
         let staying = view.segments.iter().filter(|of| !inputs.contains(&of.id()));
         let mut relinked = Relinked::default();
         for memory in staying.filter_map(in_memory) {
             let is_left = |graph: &&Arc<GrowingGraph>| {
-                u64::from(memory.row_count) <= RELINKED_ROWS_MAX
-                    && replaced.iter().any(|built| built.is_base_of(graph))
+                is_relinked(memory) && replaced.iter().any(|built| built.is_base_of(graph))
             };
             for former in memory.graphs.iter().filter(is_left) {
                 let suits =
@@ -95,13 +94,13 @@ impl Indexes {
         for _ in 0..ROUNDS_MAX {
             let view = self.base.view();
             let now = view.segments.iter().filter_map(in_memory).find(|of| of.id == memory.id);
-            let Some(now) = now.filter(|of| u64::from(of.row_count) <= RELINKED_ROWS_MAX) else {
+            let Some(now) = now.filter(|of| is_relinked(of)) else {
                 break;
             };
             for _ in 0..graph.missing(now) {
                 cancel.check()?;
                 graph.audit_next(now, &mut scratch, cancel)?;
-                graph.insert_next(now)?;
+                self.insert_next(&graph, now)?;
             }
         }
         Ok(graph)
@@ -118,6 +117,7 @@ impl Relinked {
             let replaces = |(segment, new): &&(SegmentId, Arc<GrowingGraph>)| {
                 *segment == memory.id
                     && !is_lost(new)
+                    && new.suits(memory)
                     && lost.iter().any(|of| of.column == new.column)
             };
             let new =
@@ -136,18 +136,15 @@ impl Relinked {
     }
 }
 
+fn is_relinked(memory: &MemoryView) -> bool {
+    u64::from(memory.own_count(0..memory.row_count)) <= RELINKED_ROWS_MAX
+}
+
 fn lacks_base<'a>(
     graph: &GrowingGraph,
     mut all: impl Iterator<Item = &'a Arc<BuiltIndex>>,
 ) -> bool {
     graph.is_extension() && !all.any(|built| built.is_base_of(graph))
-}
-
-fn sealed(view: &View) -> impl Iterator<Item = &SealedView> {
-    view.segments.iter().filter_map(|segment| match segment {
-        SegmentView::Sealed(sealed) => Some(sealed),
-        SegmentView::Memory(_) => None,
-    })
 }
 
 /// The rows of a segment in memory, also if it is sealed and retained.

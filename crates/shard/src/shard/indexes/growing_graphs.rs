@@ -8,7 +8,9 @@ use std::sync::atomic::Ordering;
 use vicinal_exec::Pools;
 use vicinal_index::{HnswParams, Scratch};
 use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim, extends_graph};
-use vicinal_segment::{BuiltIndex, GrowingGraph, MemoryView, Pressure, SegmentView, View};
+use vicinal_segment::{
+    BuiltIndex, GrowingGraph, Insertion, MemoryView, Pressure, SegmentView, View,
+};
 use vicinal_types::{ColumnId, Result, SegmentId, VectorType, limits};
 
 /// Rows inserted between two checks of whether a segment still grows.
@@ -79,7 +81,10 @@ impl Indexes {
     pub(crate) fn request_links(self: &Arc<Self>) {
         let is_behind = |growing: &MemoryView| {
             let mut extensions = growing.graphs.iter().filter(|graph| graph.is_extension());
-            extensions.any(|graph| graph.missing(growing) >= LINKED_AT_ONCE_MIN)
+            extensions.any(|graph| {
+                let first = graph.inserted();
+                growing.own_count(first..first + graph.missing(growing)) >= LINKED_AT_ONCE_MIN
+            })
         };
         if self.base.view().growing().any(is_behind)
             && let Some(background) = self.base.background.upgrade()
@@ -156,7 +161,7 @@ impl Indexes {
             |(column, kind)| {
                 let spec = settings.indexes.get(&column.search_id()).copied().unwrap_or_default();
                 let inserted = growing.graph(column.search_id()).map_or(0, GrowingGraph::inserted);
-                let lacking = u64::from(growing.row_count.saturating_sub(inserted));
+                let lacking = u64::from(growing.own_count(inserted..growing.row_count));
                 lacking >= BURST_ROWS_MIN && choose_interim(lacking, kind, &spec).is_some()
             },
         )
@@ -169,9 +174,9 @@ impl Indexes {
         let wanted = columns.filter_map(|(column, kind)| {
             let spec = settings.indexes.get(&column.search_id()).copied().unwrap_or_default();
             let column = Some(column.search_id()).filter(|id| growing.graph(*id).is_none())?;
-            let rows = u64::from(growing.row_count);
+            let rows = u64::from(growing.own_count(0..growing.row_count));
             match self.base_for(view, column) {
-                Some((sealed, base)) => extends_graph(rows, sealed.live_count(), &spec)
+                Some((sealed, base)) => extends_graph(rows, sealed.searched_count(), &spec)
                     .then_some(WantedGraph::Extension(base)),
                 None => {
                     Some(WantedGraph::Alone { column, kind, params: choose_growing(rows, &spec)? })
@@ -225,13 +230,24 @@ impl Indexes {
                     if graph.audit_next(memory, &mut scratch, &self.base.cancel).is_err() {
                         break;
                     }
-                    if let Err(error) = graph.insert_next(memory) {
+                    if let Err(error) = self.insert_next(graph, memory) {
                         tracing::warn!(group = %self.base.group, "a growing graph lacks rows: {error}");
                         break;
                     }
                 }
             }
         }
+    }
+
+    /// Gives a graph the next row of its segment, and counts it if it is linked.
+    pub(super) fn insert_next(&self, graph: &GrowingGraph, memory: &MemoryView) -> Result<()> {
+        if graph.insert_next(memory)? == Insertion::Linked {
+            self.base
+                .background
+                .upgrade()
+                .inspect(|background| background.meter().count_inserts(1));
+        }
+        Ok(())
     }
 
     fn is_lost(&self, segment: SegmentId, graph: &GrowingGraph) -> bool {

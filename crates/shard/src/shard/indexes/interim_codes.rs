@@ -3,7 +3,7 @@
 use super::Indexes;
 use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing};
 use vicinal_segment::{
-    BuiltIndex, GrowingGraph, MemoryView, SegmentFile, SegmentView, VectorPart, View,
+    BuiltIndex, GrowingGraph, MemoryView, SegmentFile, SegmentView, Stretch, VectorPart, View,
 };
 use vicinal_types::{ColumnId, ElementType};
 
@@ -17,6 +17,9 @@ const CODED_BYTES_MIN: usize = 256 * 1024;
 
 /// An extension that lacks no more rows has them in a tenth of a second, and codes would only delay it.
 const SOON_LINKED_ROWS: u32 = 512;
+
+/// A segment with successors gets codes only if one live row in so many is none.
+const SEARCHED_ONE_IN: u64 = 8;
 
 /// Minimum dimensions for codes to rule out most rows.
 const CODED_DIM_MIN: usize = 64;
@@ -76,8 +79,10 @@ impl Indexes {
             for segment in &view.segments {
                 match segment {
                     SegmentView::Sealed(sealed) => {
+                        let rows = sealed.file.rows.len() - sealed.successor_count();
                         let is_scanned = sealed.index(column).is_none()
-                            && is_worth(sealed.file.rows.len() as usize, sealed.live_count());
+                            && is_worth(rows as usize, sealed.searched_count())
+                            && sealed.searched_count() * SEARCHED_ONE_IN >= sealed.live_count();
                         let part = sealed.file.rows.vectors_at_hand(column);
                         uncoded.extend(part.filter(|_| is_scanned).cloned());
                     }
@@ -85,8 +90,11 @@ impl Indexes {
                     SegmentView::Memory(memory) => {
                         let inserted = memory.graph(column).map_or(0, GrowingGraph::inserted);
                         let scanned = memory.stretches(column, inserted..u32::MAX);
-                        let scanned =
-                            scanned.filter(|some| is_worth(some.rows.len(), memory.live_count()));
+                        let scanned = scanned.filter(|Stretch { first_row, rows, .. }| {
+                            let own =
+                                memory.own_count(first_row + rows.start..first_row + rows.end);
+                            is_worth(own as usize, memory.searched_count()) && !memory.is_sparse()
+                        });
                         uncoded.extend(scanned.map(|some| some.part.clone()));
                     }
                 }
@@ -99,7 +107,7 @@ impl Indexes {
 
 fn is_soon_linked(memory: &MemoryView, column: ColumnId) -> bool {
     let graph = memory.graph(column).filter(|graph| graph.is_extension());
-    graph.is_some_and(|graph| memory.row_count.saturating_sub(graph.inserted()) <= SOON_LINKED_ROWS)
+    graph.is_some_and(|graph| memory.own_count(graph.inserted()..u32::MAX) <= SOON_LINKED_ROWS)
 }
 
 /// Whether a segment's index of a column is approximate.

@@ -38,7 +38,7 @@ impl Indexes {
             columns.filter_map(move |(column, kind)| {
                 let sealed = sealed?;
                 let spec = self.base.index_spec(column.search_id());
-                let params = choose_interim(sealed.live_count(), kind, &spec)?;
+                let params = choose_interim(sealed.searched_count(), kind, &spec)?;
                 let is_wanted =
                     self.waits_for_index(sealed, column.search_id()) && self.makes_interims(sealed.file.id)
                     // Most loads end before anyone searches.
@@ -54,6 +54,7 @@ impl Indexes {
     fn waits_for_index(&self, sealed: &SealedView, column: ColumnId) -> bool {
         let chosen = sealed.choice(column).map(|chosen| chosen.choice.params);
         sealed.index(column).is_none()
+            && !self.is_represented(sealed)
             && chosen != Some(IndexParams::Flat)
             && sealed.file.rows.stored_vectors(column).is_some()
             && !(self.is_merging(sealed.file.id) && self.base.awaits_pack(sealed))

@@ -73,7 +73,7 @@ impl Indexes {
         let sealed = state.sealed_at(segment).map(|at| &state.sealed[at]);
         let (view, digest) = (sealed.map(|of| of.view.clone()), sealed.and_then(|of| of.digest));
         drop(state);
-        let view = view.filter(|view| self.has_vector_indexes(view));
+        let view = view.filter(|view| self.has_vector_indexes(view) && !self.is_represented(view));
         Ok(Offer {
             digest: digest.or(standing.map(|(digest, ..)| digest)),
             readiness: standing.map_or_else(|| self.readiness(), |(_, readiness, _)| readiness),

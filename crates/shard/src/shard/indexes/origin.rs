@@ -1,17 +1,15 @@
 //! The graphs that rows were in before they were sealed or merged. A new index starts from them.
 
 use std::borrow::Cow;
-use vicinal_index::{Extension, Former, GrowingRecords, Index};
+use vicinal_index::{Extension, Former, GrowingRecords, Index, RowMap};
 use vicinal_segment::{BuiltIndex, IndexRef, SealedView};
 use vicinal_types::ColumnId;
 
 /// A graph over a segment, some of whose rows go into a new segment.
 pub(crate) struct Origin<'a> {
     graph: Graph<'a>,
-    /// The graph's rows that are kept, ascending.
-    kept: Cow<'a, [u32]>,
-    /// The number of the first kept row in the new segment.
-    first_row: u32,
+    /// Where the graph's rows go.
+    kept: Cow<'a, RowMap>,
     /// The built index, or `None` for a growing graph.
     built: Option<&'a BuiltIndex>,
     /// The rows of its segment, deleted ones included.
@@ -25,21 +23,15 @@ enum Graph<'a> {
 }
 
 impl<'a> Origin<'a> {
-    /// The graph over the rows `kept`, ascending, of a sealed segment. It is the segment's index,
+    /// The graph over the rows of a sealed segment, some of which are `kept`. It is the segment's index,
     /// or its in-memory graph until that is built.
-    pub(crate) fn new(
-        view: &'a SealedView,
-        column: ColumnId,
-        kept: &'a [u32],
-        first_row: u32,
-    ) -> Option<Self> {
+    pub(crate) fn new(view: &'a SealedView, column: ColumnId, kept: &'a RowMap) -> Option<Self> {
         let rows = view.file.rows.len() as usize;
         let built = view.index(column).filter(|built| !built.is_interim);
         if let Some(index) = built.map(BuiltIndex::index) {
             return Some(Self {
                 graph: Graph::Built(index),
-                kept: kept.into(),
-                first_row,
+                kept: Cow::Borrowed(kept),
                 built,
                 rows,
             });
@@ -50,12 +42,20 @@ impl<'a> Origin<'a> {
             Some((fresh, base)) => Graph::Extension { fresh, base },
             None => Graph::Growing(growing.records()?),
         };
-        Some(Self { graph, kept: retained.rows_of(kept).into(), first_row, built: None, rows })
+        let members = growing.members();
+        let is_member = |row: u32| {
+            members.as_ref().is_none_or(|of| row as usize >= of.len() || of.contains(row))
+        };
+        let mut of_memory = RowMap::default();
+        for (sealed, row) in (0..).zip(retained.memory_rows()).filter(|(_, row)| is_member(**row)) {
+            kept.get(sealed).inspect(|place| of_memory.insert(*row, *place));
+        }
+        Some(Self { graph, kept: Cow::Owned(of_memory), built: None, rows })
     }
 
     /// The number of its rows in the new segment.
     pub(crate) fn kept_count(&self) -> usize {
-        self.kept.len()
+        self.kept.count()
     }
 
     /// This graph, if it was measured and the new graph is walked in the same way.
@@ -72,12 +72,11 @@ impl<'a> Origin<'a> {
     /// The graph in the form that the index library needs, or `None` if the index is not a suitable
     /// graph.
     pub(crate) fn former(&self) -> Option<Former<'_>> {
+        let kept = RowMap::clone(&self.kept);
         match &self.graph {
-            Graph::Built(index) => Former::of(index, &self.kept, self.first_row),
-            Graph::Growing(graph) => Some(Former::growing(graph, &self.kept, self.first_row)),
-            Graph::Extension { fresh, base } => {
-                Some(fresh.former(base, &self.kept, self.first_row))
-            }
+            Graph::Built(index) => Former::of(index, kept),
+            Graph::Growing(graph) => Some(Former::growing(graph, kept)),
+            Graph::Extension { fresh, base } => Some(fresh.former(base, kept)),
         }
     }
 }

@@ -5,7 +5,7 @@ use super::measuring::{Measured, Measuring};
 use super::origin::Origin;
 use crate::background::{Background, WorkBytes};
 use std::sync::Arc;
-use vicinal_index::{Progress, Vectors};
+use vicinal_index::{Progress, RowMap, Vectors};
 use vicinal_planner::estimate_build_bytes;
 use vicinal_segment::{BuiltIndex, Claim, FilterHistory, PartialIndex, SealedView, SegmentView};
 use vicinal_types::{ColumnId, Result};
@@ -75,13 +75,14 @@ impl Indexes {
         let Some(part) = view.file.rows.vectors(built.column) else { return Ok(()) };
         let (started, pools) = (self.base.clock.now(), background.pools());
         let mut own = found.rows().clone();
-        if let Some(live) = &view.live {
-            own.intersect(live);
-        }
+        let mut in_use = view.live_rows();
+        view.succession.iter().for_each(|succession| in_use.unite(succession.searched()));
+        own.intersect(&in_use);
         let rows: Vec<u32> = own.iter().collect();
         let bytes: Vec<u8> = rows.iter().flat_map(|row| part.vectors.row(*row)).copied().collect();
         let vectors = Vectors::new(part.vectors.vector_type(), bytes.into())?;
-        let origin = Vec::from_iter(Origin::new(view, built.column, &rows, 0));
+        let places = RowMap::consecutive(&rows, 0);
+        let origin = Vec::from_iter(Origin::new(view, built.column, &places));
         let (params, progress, cancel) =
             (built.index().params(), Progress::default(), &self.base.cancel);
         let index =

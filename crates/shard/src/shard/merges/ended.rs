@@ -2,10 +2,10 @@
 
 use super::Merges;
 use super::deletions::Deletions;
-use super::output::Input;
+use super::input::Input;
 use crate::shard::files::{Addition, Ended};
 use std::sync::Arc;
-use vicinal_planner::{Merge, MergeReason};
+use vicinal_planner::{Merge, MergeReason, SegmentFigures, with_successors};
 use vicinal_segment::SegmentPart;
 use vicinal_types::{Error, Result, SegmentId};
 
@@ -51,7 +51,17 @@ impl Merges {
                 !self.is_merging(**id) && self.base.state.read().sealed_at(**id).is_some()
             };
             let segments = vec![*segments.iter().find(is_free)?];
-            Some(Merge { segments, reason: MergeReason::Deleted, tenant: None })
+            let alone = Merge { segments, reason: MergeReason::Deleted, tenant: None };
+            let figures = self.figures(Deletions::Durable);
+            let take = |set: &[SegmentFigures], target| {
+                let is_here = set.iter().any(|of| alone.segments.contains(&of.id));
+                is_here.then(|| with_successors(alone.clone(), set, target))
+            };
+            let has_room = |merge: &Merge| {
+                background.check_job("", self.merge_cost(merge.into(), Deletions::Durable)).is_ok()
+            };
+            let joint = self.choose_by_columns(&figures, self.segment_target(), &take);
+            Some(joint.filter(has_room).unwrap_or(alone))
         };
         if !segments.is_empty() && !self.may_plan() {
             return Err(Error::unavailable("a merge has failed, as the node's log says"));

@@ -2,8 +2,10 @@
 
 use super::Merges;
 use super::allowance::paced;
-use super::output::{Input, Output};
+use super::input::Input;
+use super::output::Output;
 use super::priorities::Lag;
+use super::successors::kept_proxies;
 use crate::shard::files::Addition;
 use crate::shard::files::{
     Body, FarLedger, FileKind, IdRange, IndexEntry, MergeStep, MovedRun, SegmentEntry,
@@ -13,7 +15,7 @@ use crate::shard::indexes::Relinked;
 use crate::shard::write::{SealedState, State};
 use std::path::PathBuf;
 use std::sync::Arc;
-use vicinal_segment::{SealedView, Tombstone};
+use vicinal_segment::{Proxy, SealedView, Tombstone};
 use vicinal_types::{Error, Result, SegmentId};
 
 impl Merges {
@@ -139,6 +141,10 @@ impl Merges {
         let tombstones = carry(&state, inputs, output.as_ref())
             .expect("only merges take segments away, in turn");
         let tombstones = self.files.miscarry(tombstones);
+        let places = output.as_ref().map_or_else(Arc::default, |output| Arc::clone(&output.places));
+        let is_near = output.as_ref().is_some_and(|output| output.pack.is_none());
+        let host = output.as_ref().filter(|of| !of.indexes.is_empty()).map(|of| of.sealed.id);
+        let proxies = (is_near && host.is_none()).then(|| kept_proxies(&state, inputs, &places));
         for (segment, MovedRun { rows, .. }) in moved_runs(&state, inputs) {
             let at = state.sealed_at(segment).expect("its rows were just carried");
             state.sealed[at].view.hide(rows.clone());
@@ -157,11 +163,17 @@ impl Merges {
                 live: None,
                 deleted_count: 0,
                 retained: None,
+                succession: None,
             };
-            tombstones.iter().for_each(|tombstone| view.delete(tombstone.row));
+            tombstones.iter().for_each(|tombstone| _ = view.delete(tombstone.row));
+            view.set_proxies(proxies.unwrap_or_default());
             left.insert(place, SealedState { view, tombstones, digest, moved: Vec::new() });
         }
         state.sealed = left;
+        state.settle_proxies(|proxy| {
+            let at = inputs.iter().position(|input| input.id() == proxy.segment)?;
+            Some(Proxy { segment: host?, row: places[at].get(proxy.row)? })
+        });
         relinked.install(&mut state);
         self.base.publish(&mut state);
         drop(state);
@@ -177,11 +189,12 @@ fn replaces(inputs: &[Input], segment: SegmentId) -> bool {
 
 /// Hands on what queries have taught the input from which most rows of the output come.
 fn inherit_lessons(state: &State, inputs: &[Input], output: &Output) {
+    let replaced = inputs.iter().zip(&*output.places).filter(|(input, _)| input.is_replaced());
     let largest =
-        inputs.iter().filter(|input| input.is_replaced()).max_by_key(|input| input.kept_count());
-    let Some(largest) = largest else { return };
+        replaced.max_by_key(|(input, places)| (places.count(), input.view.has_built_index()));
+    let Some((largest, places)) = largest else { return };
     let Some(at) = state.sealed_at(largest.id()) else { return };
-    let times = output.sealed.rows.len() as f32 / largest.kept_count().max(1) as f32;
+    let times = output.sealed.rows.len() as f32 / places.count().max(1) as f32;
     for (_, heir) in &output.indexes {
         state.sealed[at].view.index(heir.column).inspect(|former| heir.inherit(former, times));
     }

@@ -1,35 +1,20 @@
-//! The inputs of a merge, and its output until that is installed.
+//! The output of a merge, until it is installed.
 
-use super::Merges;
+use super::input::Input;
+use super::{Merges, successors};
 use crate::checks::Suspect;
 use crate::shard::files::{FileKind, digest};
 use crate::shard::indexes::{Origin, Replaced};
-use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use vicinal_index::RowMap;
 use vicinal_segment::{
-    Arrangement, BuiltIndex, ColumnChoice, Downloaded, Dropped, KeptRows, NameRef, Rows,
-    ScalarIndexes, SealedView, SegmentFile, SegmentPart, Sought, Tombstone, Written, dropped,
+    Arrangement, BuiltIndex, ColumnChoice, Dropped, KeptRows, NameRef, Rows, ScalarIndexes,
+    SegmentFile, SegmentPart, Sought, Written, dropped,
 };
 use vicinal_tier::StoredPack;
-use vicinal_types::{
-    Bitmap, Cancel, ColumnId, Error, IndexParams, Result, Schema, SegmentId, TenantKey, Version,
-};
-
-/// A segment that is merged.
-#[derive(Debug)]
-pub(super) struct Input {
-    pub(super) view: SealedView,
-    /// The rows that are copied to the new segment.
-    live: Bitmap,
-    /// The copied rows as an ascending list.
-    kept: Vec<u32>,
-    /// The run of the tenant that moves out. The segment then stays.
-    pub(super) run: Option<Range<u32>>,
-    /// The tombstones of the rows that are left out.
-    pub(super) ended: Vec<Tombstone>,
-}
+use vicinal_types::{Cancel, ColumnId, Error, IndexParams, Result, Schema, SegmentId, Version};
 
 /// The new segment, durable but not yet in the manifest.
 #[derive(Clone, Debug)]
@@ -52,6 +37,8 @@ pub(super) struct Output {
     pub(super) pack: Option<StoredPack>,
     /// Where the kept rows of the inputs went.
     pub(super) order: Arc<Arrangement>,
+    /// For each input, the rows that take the places of its own: their copies, or those of their successors.
+    pub(super) places: Arc<[RowMap]>,
 }
 
 /// A small checksum of a set of rows. Two sets with the same sum have the same ids and versions,
@@ -62,61 +49,6 @@ struct RowSum {
     /// The xor and the sum of the rows' hashes.
     xor: u64,
     sum: u64,
-}
-
-impl Input {
-    /// An input that keeps all rows, or those of a tenant, unless they are deleted or have moved.
-    pub(super) fn new(
-        view: SealedView,
-        (deleted, moved): (&[Tombstone], &[Range<u32>]),
-        tenant: Option<&TenantKey>,
-    ) -> Self {
-        let (len, run) =
-            (view.file.rows.len() as usize, tenant.map(|key| view.file.run_of(key.into())));
-        let of_run = |run: &Range<u32>| Bitmap::of_range(run.start as usize..run.end as usize, len);
-        let mut live = run.as_ref().map_or_else(|| Bitmap::full(len), of_run);
-        moved.iter().cloned().flatten().for_each(|row| _ = live.remove(row));
-        let ended =
-            deleted.iter().copied().filter(|tombstone| live.remove(tombstone.row)).collect();
-        let kept = live.iter().collect();
-        Self { view, live, kept, run, ended }
-    }
-
-    pub(super) fn id(&self) -> SegmentId {
-        self.view.file.id
-    }
-
-    /// Bytes that copying reads.
-    pub(super) fn bytes(&self) -> u64 {
-        let file = &self.view.file;
-        let share =
-            |run: &Range<u32>| file.file_bytes / u64::from(file.rows.len()) * run.len() as u64;
-        self.run.as_ref().map_or(file.file_bytes, share)
-    }
-
-    /// Whether the new segment takes its place.
-    pub(super) fn is_replaced(&self) -> bool {
-        self.run.is_none()
-    }
-
-    /// How many of its rows the new segment has.
-    pub(super) fn kept_count(&self) -> usize {
-        self.kept.len()
-    }
-
-    /// Its kept rows, with the far values if they are needed.
-    pub(super) fn part<'a>(
-        &'a self,
-        downloaded: Option<&'a Downloaded>,
-    ) -> Option<SegmentPart<'a>> {
-        let (rows, kept) = (&self.view.file.rows, self.kept.clone());
-        (!kept.is_empty()).then_some(SegmentPart { rows, hashes: None, kept, downloaded })
-    }
-
-    /// The position of a row among the kept rows.
-    pub(super) fn place(&self, row: u32) -> Option<usize> {
-        self.kept.binary_search(&row).ok()
-    }
 }
 
 impl Output {
@@ -149,7 +81,7 @@ impl RowSum {
 fn check_rows(inputs: &[Input], output: &Rows) -> Result<()> {
     let (mut before, mut after) = (RowSum::default(), RowSum::default());
     for input in inputs {
-        before.add_rows(&input.view.file.rows, |row| input.live.contains(row));
+        before.add_rows(&input.view.file.rows, |row| input.keeps(row));
     }
     after.add_rows(output, |_| true);
     if before == after {
@@ -161,19 +93,13 @@ fn check_rows(inputs: &[Input], output: &Rows) -> Result<()> {
     )))
 }
 
-/// The graphs over the inputs' rows. They are of no use if the rows have changed places, or if most
-/// links lead to other tenants.
-fn origins<'a>(inputs: &'a [Input], order: &Arrangement, column: ColumnId) -> Vec<Origin<'a>> {
-    if order.sources().is_some() || !inputs.iter().all(Input::is_replaced) {
+/// The graphs over the inputs' rows. They are of no use if most links lead to other tenants.
+fn origins<'a>(inputs: &'a [Input], places: &'a [RowMap], column: ColumnId) -> Vec<Origin<'a>> {
+    if !inputs.iter().all(Input::is_replaced) {
         return Vec::new();
     }
-    let mut first_row = 0;
-    let origins = inputs.iter().filter_map(|input| {
-        let first = first_row;
-        first_row += u32::try_from(input.kept_count()).expect("a segment's rows fit 32 bits");
-        Origin::new(&input.view, column, &input.kept, first)
-    });
-    origins.collect()
+    let all = inputs.iter().zip(places);
+    all.filter_map(|(input, places)| Origin::new(&input.view, column, places)).collect()
 }
 
 impl Merges {
@@ -195,7 +121,7 @@ impl Merges {
         cancel: &Cancel,
         files: &mut Vec<PathBuf>,
     ) -> Result<Option<Output>> {
-        if inputs.iter().all(|input| input.kept.is_empty()) {
+        if inputs.iter().all(|input| input.kept().is_empty()) {
             return Ok(None);
         }
         let id = decided.map_or_else(|| self.take_segment(), Ok)?;
@@ -245,10 +171,10 @@ impl Merges {
         }
         let sealed = self.files.open_rows(file, id, schema, pack.map(|pack| pack.name.as_str()))?;
         check_rows(inputs, &sealed.rows)?;
-        let kept = inputs.iter().map(|Input { view, kept, .. }| KeptRows {
-            shelf: &view.file.postings,
-            rows: &view.file.rows,
-            kept,
+        let kept = inputs.iter().map(|input| KeptRows {
+            shelf: &input.view.file.postings,
+            rows: &input.view.file.rows,
+            kept: input.kept(),
         });
         let mut postings = self.files.write_all_postings(
             (&Vec::from_iter(kept), &order),
@@ -276,6 +202,7 @@ impl Merges {
             postings,
             leaves_columns,
             pack,
+            places: successors::places(inputs, &order).into(),
             order,
         })
     }
@@ -287,6 +214,17 @@ impl Merges {
         Ok(state.take_segment())
     }
 
+    /// The position of an indexed input whose rows all stay, some of them as their successors, while no others come.
+    pub(super) fn whole_host(&self, inputs: &[Input], output: &Output) -> Option<usize> {
+        inputs.iter().zip(&*output.places).position(|(input, places)| {
+            let rows = input.view.file.rows.len();
+            input.is_replaced()
+                && input.kept_count() < places.count()
+                && [places.count(), output.sealed.rows.len() as usize] == [rows as usize; 2]
+                && self.indexes.has_vector_indexes(&input.view)
+        })
+    }
+
     /// Chooses and builds the indexes of the new segment. New files are added to `files`.
     pub(super) fn index_output(
         &self,
@@ -296,35 +234,53 @@ impl Merges {
         pool: &rayon::ThreadPool,
         files: &mut Vec<PathBuf>,
     ) -> Result<()> {
-        let replaced = inputs.iter().filter(|input| input.is_replaced());
-        let replaced = Vec::from_iter(
-            replaced.map(|of| Replaced { view: &of.view, kept_count: of.kept_count() as u64 }),
-        );
-        let all = Vec::from_iter(inputs.iter().map(Input::id));
+        if !self.needs_no_index(inputs) {
+            self.index_vectors(inputs, output, cancel, pool, files)?;
+        }
+        output.scalar_indexes = self.index_scalars(&output.sealed.rows, cancel, files)?;
+        Ok(())
+    }
+
+    fn index_vectors(
+        &self,
+        inputs: &[Input],
+        output: &mut Output,
+        cancel: &Cancel,
+        pool: &rayon::ThreadPool,
+        files: &mut Vec<PathBuf>,
+    ) -> Result<()> {
+        let places = Arc::clone(&output.places);
         let sealed = Arc::clone(&output.sealed);
-        let choices = self.indexes.choose_indexes(&sealed, &replaced)?;
+        let replaced = inputs.iter().zip(&*places).filter(|(input, _)| input.is_replaced());
+        let host = self.whole_host(inputs, output).map(|at| (&inputs[at], &places[at]));
+        let replaced = replaced
+            .map(|(of, places)| Replaced { view: &of.view, kept_count: places.count() as u64 });
+        let all = Vec::from_iter(inputs.iter().map(Input::id));
+        let choices = match host {
+            Some((host, _)) => self.indexes.present_choices(&host.view),
+            None => self.indexes.choose_indexes(&sealed, &Vec::from_iter(replaced))?,
+        };
         for ColumnChoice { column, choice, .. } in &choices {
             let params = choice.params;
             if params == IndexParams::Flat {
                 continue;
             }
             let shown = self.indexes.show_merge_build(&all, *column, params);
-            let origins = origins(inputs, &output.order, *column);
-            let column_of = (*column, &origins[..]);
-            let built = self.indexes.write_index(
-                &sealed,
-                column_of,
-                &params,
-                &shown.progress,
-                cancel,
-                pool,
-            )?;
-            let Some(built) = built else { continue };
+            let keep = |(host, places): (&Input, _)| {
+                self.indexes.write_renumbered(&host.view, places, &sealed, *column).transpose()
+            };
+            let build = || {
+                let origins = origins(inputs, &places, *column);
+                let column_of = (*column, &origins[..]);
+                self.indexes
+                    .write_index(&sealed, column_of, &params, &shown.progress, cancel, pool)
+                    .transpose()
+            };
+            let Some(built) = host.and_then(keep).or_else(build).transpose()? else { continue };
             files.push(self.files.path(FileKind::Index, built.0));
             self.add_index(output, built);
         }
         output.choices = choices;
-        output.scalar_indexes = self.index_scalars(&sealed.rows, cancel, files)?;
         Ok(())
     }
 

@@ -5,7 +5,8 @@
 //! writes its row file with the head that it fetches.
 
 use super::Merges;
-use super::output::{Input, Output};
+use super::input::Input;
+use super::output::Output;
 use crate::shard::files::{FileKind, digest_of};
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -11,6 +11,7 @@
 //! None of this is stored or agreed on.
 
 use super::pace::Pace;
+use super::successors::used_count;
 use super::{Merges, Queue};
 use std::collections::BTreeMap;
 use vicinal_exec::MergePriority;
@@ -111,11 +112,11 @@ impl Merges {
     /// stopped, since none would end while rows are replaced at a steady rate.
     pub(super) fn stop_obsolete_merges(&self) {
         let state = self.base.state.read();
-        let kept = |id: &SegmentId| Some(state.sealed[state.sealed_at(*id)?].view.live_count());
         let Queue { planned, priorities, .. } = &mut *self.queue.lock();
         for planned in planned.iter().filter(|planned| planned.is_running) {
             let inputs = &planned.merge.segments;
-            let left: u64 = inputs.iter().filter_map(kept).sum();
+            let left =
+                used_count(state.sealed.iter().filter(|of| inputs.contains(&of.view.file.id)));
             let lag = Lag { rows: planned.rows, deleted: planned.rows.saturating_sub(left) };
             // Inputs that are gone have been replaced by this very merge.
             let has_inputs = inputs.iter().all(|input| state.sealed_at(*input).is_some());

@@ -59,11 +59,15 @@ impl Merges {
             return false;
         }
         drop(queue);
+        let as_of = self.base.state.read().durable;
         let Some(merge) = next() else {
             return true;
         };
-        let (as_of, is_rewrite) =
-            (self.base.state.read().durable, merge.reason != MergeReason::Small);
+        // After a flush meanwhile, the merge would leave out the proxies of successors that it does not know.
+        if self.base.state.read().durable != as_of {
+            return false;
+        }
+        let is_rewrite = merge.reason != MergeReason::Small;
         if !self.has_fence_at(as_of) {
             return true;
         }

@@ -8,7 +8,8 @@
 
 use super::Merges;
 use super::allowance::paced;
-use super::output::{Input, Output};
+use super::input::Input;
+use super::output::Output;
 use super::tenants::Sources;
 use super::{Deletions, Planned, Queue, names};
 use crate::background::{Background, WorkBytes};
@@ -56,7 +57,7 @@ struct Written {
 enum IndexSource {
     Built,
     Taken(Taken),
-    /// The segment is merged again at once, so the other replicas may not have it any more.
+    /// Its rows have proxies. Or it is merged again at once, so the other replicas may not have it any more.
     None,
 }
 
@@ -115,8 +116,17 @@ fn plan(step: MergeStep, cancel: &Cancel) -> Planned {
     };
     let merge = Merge { segments: step.inputs.clone(), reason, tenant: step.tenant.clone() };
     let (is_far, logged) = (step.is_far, Some(Logged { step, stage: Stage::Waiting }));
-    let cancel = cancel.part();
-    Planned { merge, is_far, is_running: false, rows: 0, bytes: 0, cancel, logged, paced: None }
+    Planned {
+        merge,
+        is_far,
+        is_running: false,
+        deletions: Deletions::Durable,
+        rows: 0,
+        bytes: 0,
+        cancel: cancel.part(),
+        logged,
+        paced: None,
+    }
 }
 
 impl Merges {
@@ -336,6 +346,9 @@ impl Merges {
         step: &MergeStep,
         written: &Arc<Written>,
     ) {
+        if self.needs_no_index(&written.inputs) {
+            return self.queue_install(step, written, IndexSource::None, WorkBytes::default());
+        }
         let file = &written.output.sealed;
         let cost = self.index_cost(file.rows.len().into(), &step.inputs, &[&**file]);
         let is_slow =
@@ -345,6 +358,16 @@ impl Merges {
         } else {
             self.indexes.readiness().max(if is_slow { Readiness::Slow } else { Readiness::Ready })
         };
+        // Renumbering its own indexes costs a replica less than fetching those of another.
+        let host =
+            self.whole_host(&written.inputs, &written.output).map(|at| &written.inputs[at].view);
+        if readiness != Readiness::Unable
+            && host.is_some_and(|host| {
+                host.indexes.iter().all(|built| built.index().can_be_renumbered())
+            })
+        {
+            return self.queue_install(step, written, IndexSource::Built, cost);
+        }
         let digest = written.output.digest.expect("the output of a step has a digest");
         let verdict = self.indexes.verdict(Lacking { file, digest, readiness });
         match verdict {

@@ -6,7 +6,7 @@ use super::{Deletions, Merges};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_planner::{LargeTenants, Merge, MergeReason, SegmentFigures, Writes, choose_tenant};
-use vicinal_segment::{ColumnSizes, SealedView, SegmentView, View};
+use vicinal_segment::{ColumnSizes, SealedView, View};
 use vicinal_types::{SegmentId, TenantKey};
 
 impl Merges {
@@ -15,7 +15,7 @@ impl Merges {
         let settings = self.base.settings();
         settings.schema.shard_key()?;
         let mut own_rows = BTreeMap::new();
-        for of in sealed(view) {
+        for of in view.sealed() {
             if let Some(key) = of.file.only_key() {
                 *own_rows.entry(key.to_key()).or_default() += of.live_count();
             }
@@ -72,7 +72,7 @@ impl Merges {
                 && !self.is_merging(of.file.id)
                 && self.is_readable(of)
         };
-        let shared = Vec::from_iter(sealed(view).filter(is_free));
+        let shared = Vec::from_iter(view.sealed().filter(is_free));
         let large = self.large_tenants(view).filter(|_| !shared.is_empty())?;
         // A tenant that has enough rows has at least its mean in one of the segments.
         let run_rows_min = large.entry_rows() / shared.len() as u64;
@@ -111,6 +111,7 @@ impl Merges {
             bytes: whole.bytes / whole.rows * rows,
             dropped_bytes: 0,
             lacks_index: false,
+            host: None,
             has_other_forms: false,
             column_bytes: ColumnSizes::largest(&[&ColumnSizes::of(&window.file.rows)], scalars),
         })
@@ -138,11 +139,4 @@ impl<'a> From<&'a crate::shard::files::MergeStep> for Sources<'a> {
     fn from(step: &'a crate::shard::files::MergeStep) -> Self {
         Self { segments: &step.inputs, tenant: step.tenant.as_ref() }
     }
-}
-
-fn sealed(view: &View) -> impl Iterator<Item = &SealedView> {
-    view.segments.iter().filter_map(|segment| match segment {
-        SegmentView::Sealed(sealed) => Some(sealed),
-        SegmentView::Memory(_) => None,
-    })
 }

@@ -109,6 +109,7 @@ impl Shard {
         let limits = settings.segments;
         let (before, mut lacking) = (outcomes.len(), Lacking::default());
         let mut state = self.base.state.write();
+        let successors_before = state.successors_written;
         for (command, (envelope, write)) in commands.iter().zip(decoded) {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
@@ -147,10 +148,9 @@ impl Shard {
             }
         }
         self.base.publish(&mut state);
+        let successors = state.successors_written - successors_before;
         drop(state);
-        let done = || outcomes[before..].iter().flatten();
-        let written = done().map(|of| of.inserted + of.replaced).sum();
-        self.indexes.count_writes(written, done().map(|of| of.replaced + of.deleted).sum());
+        self.indexes.count_writes(outcomes[before..].iter().flatten(), successors);
         self.indexes.request_analysis();
         self.base.freeze_if_full();
         if self.has_files_to_write() {

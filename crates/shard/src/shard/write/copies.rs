@@ -50,7 +50,7 @@ impl Copies<'_> {
         Err((
             ErrorKind::Exhausted,
             format!(
-                "{rows} rows of an update have {bytes} bytes in columns that it does not set, which are copied; the limit is {UPDATED_BYTES_MAX}; nothing was changed: update fewer rows at once"
+                "{rows} rows of an update have {bytes} bytes in columns that it does not set, which are copied; the limit is {UPDATED_BYTES_MAX}; nothing was changed: update fewer rows at once, or by a filter with `in_parts` (`--in-parts`)"
             ),
         ))
     }

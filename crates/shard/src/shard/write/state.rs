@@ -55,6 +55,8 @@ pub(crate) struct State {
     pub(crate) splits: Vec<PastSplit>,
     /// Whether it still has the rows that the last split gives away.
     pub(crate) has_both_halves: bool,
+    /// The rows that have got a proxy when they were written, since the shard was opened.
+    pub(crate) successors_written: u64,
     /// Views published so far.
     pub(crate) published: u64,
     next_segment: SegmentId,
@@ -131,6 +133,7 @@ impl State {
             deletions: Deletions::default(),
             splits: Vec::new(),
             has_both_halves: false,
+            successors_written: 0,
             published: 0,
             next_segment,
             shard,
@@ -183,13 +186,14 @@ impl State {
 
     /// Deletes a live row.
     pub(crate) fn delete(&mut self, place: LiveRow, version: Version) {
-        match place {
+        let proxy = match place {
             LiveRow::Memory(at, row) => self.memory[at].delete(row, version),
             LiveRow::Sealed(at, row) => {
-                self.sealed[at].view.delete(row);
                 self.sealed[at].tombstones.push(Tombstone { row, version });
+                self.sealed[at].view.delete(row)
             }
-        }
+        };
+        proxy.into_iter().for_each(|proxy| self.free_proxy(proxy));
     }
 
     /// The segments that take rows, newest first: one for each combination of vector columns.
@@ -199,16 +203,17 @@ impl State {
 
     /// Adds rows to the growing segment with the same vector columns, or to a new one.
     pub(crate) fn append(&mut self, chunk: Chunk, schema: &Schema) {
+        let proxies = self.take_proxies(&chunk, schema);
         let fits = |segment: &&mut MemorySegment| {
             let first = segment.view.chunks.first();
             first.is_none_or(|first| first.chunk.rows.has_vectors_of(&chunk.rows, schema))
         };
         if let Some(segment) = self.all_growing().find(fits) {
-            return segment.push(chunk);
+            return segment.push(chunk, &proxies);
         }
         self.add_growing();
         self.growing().view.is_sibling = true;
-        self.growing().push(chunk);
+        self.growing().push(chunk, &proxies);
     }
 
     /// The newest growing segment.
@@ -331,11 +336,12 @@ impl State {
         self.memory.iter().map(MemorySegment::id_map_bytes).sum()
     }
 
-    /// Bytes of tombstones, remembered requests and notes of writes.
+    /// Bytes of tombstones, proxies, remembered requests and notes of writes.
     pub(crate) fn history_bytes(&self) -> usize {
         let of_segment = |segment: &SealedState| {
             let live = segment.view.live.as_ref().map_or(0, |live| live.len() / 8);
-            segment.tombstones.capacity() * size_of::<Tombstone>() + live
+            let succession = segment.view.succession.as_ref().map_or(0, |of| of.bytes());
+            segment.tombstones.capacity() * size_of::<Tombstone>() + live + succession
         };
         let early: usize = self.memory.iter().map(|of| size_of_val(&of.early_tombstones[..])).sum();
         self.sealed.iter().map(of_segment).sum::<usize>()

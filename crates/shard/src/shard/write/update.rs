@@ -68,7 +68,7 @@ pub(super) fn find(state: &State, update: &Updated) -> Result<Targets, (ErrorKin
             let found = targets.places.len();
             if found > *rows_max as usize {
                 let reason = format!(
-                    "{found} rows pass the filter of an update, which may be of {rows_max} here, by the bytes that it writes for each; nothing was changed: narrow the filter, for example by a range of `id`"
+                    "{found} rows pass the filter of an update, and the limit for rows of this size is {rows_max}; nothing was changed: narrow the filter, or set `in_parts` (`--in-parts`)"
                 );
                 return Err((ErrorKind::Exhausted, reason));
             }

@@ -44,8 +44,16 @@ impl Codes {
     #[inline]
     pub(super) fn all(&self) -> &[u8] {
         let len = self.len.load(Ordering::Acquire);
-        // SAFETY: these bytes lie within the memory, were written before `len` rose, and never change.
+        // SAFETY: these bytes lie within the memory, were zeroed or written before `len` rose, and never change.
         unsafe { std::slice::from_raw_parts(self.start, len) }
+    }
+
+    /// Leaves the place of the next row empty.
+    pub(super) fn skip(&self) {
+        let _appending = self.memory.lock();
+        let len = self.len.load(Ordering::Relaxed) + self.row_bytes;
+        assert!(len <= self.capacity, "one more row fits");
+        self.len.store(len, Ordering::Release);
     }
 
     /// Appends the codes of a row.

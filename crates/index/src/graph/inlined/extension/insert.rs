@@ -75,6 +75,20 @@ impl Extension {
         work
     }
 
+    /// Takes the next row without linking it. It becomes a copy of an earlier vertex with the same vector, or
+    /// else no walk finds it.
+    ///
+    /// # Panics
+    /// If there is no room for another row, or it is the first.
+    pub fn pass_next(&self, copy_of: Option<u32>) {
+        let _inserting = self.inserter.lock();
+        let new = self.inserted.load(Ordering::Relaxed);
+        assert!(new > 0 && copy_of.is_none_or(|of| self.is_vertex(of)), "it follows a vertex");
+        self.codes.skip();
+        copy_of.inspect(|vertex| self.chains.add(*vertex, new));
+        self.inserted.store(new + 1, Ordering::Release);
+    }
+
     /// Searches for a row in the base, and among the live rows before it.
     fn find(
         &self,

@@ -83,7 +83,7 @@ fn check_vertices(index: &Index, rows: &Vectors) {
     assert_eq!(vertices.len(), order.len());
     assert!(vertices.into_iter().eq(expected));
     let whole = (0..rows.len()).collect::<Vec<_>>();
-    let former = Former::of(index, &whole, 0).expect("a graph");
+    let former = Former::of(index, RowMap::consecutive(&whole, 0)).expect("a graph");
     let mut seen: BTreeSet<u32> = (!order.is_empty()).then_some(0).into_iter().collect();
     let mut open: Vec<u32> = seen.iter().copied().collect();
     while let Some(vertex) = open.pop() {
@@ -143,8 +143,8 @@ proptest! {
             graphs.push((graph, kept, first_row));
         }
         let formers = graphs.iter().filter_map(|(graph, kept, first_row)| match graph {
-            Of::Built(index) => Former::of(index, kept, *first_row),
-            Of::Growing(graph) => Some(Former::growing(graph, kept, *first_row)),
+            Of::Built(index) => Former::of(index, RowMap::consecutive(kept, *first_row)),
+            Of::Growing(graph) => Some(Former::growing(graph, RowMap::consecutive(kept, *first_row))),
             Of::None => None,
         });
         let (formers, rows) = (formers.collect::<Vec<_>>(), vectors(&new, equal_in));
@@ -186,9 +186,11 @@ fn a_graph_of_graphs_finds_as_much_as_one_built_anew() {
         let mut formers: Vec<_> = parts
             .iter()
             .filter(|of| !of.1.is_empty())
-            .filter_map(|(index, kept, first)| Former::of(index, kept, *first))
+            .filter_map(|(index, kept, first)| Former::of(index, RowMap::consecutive(kept, *first)))
             .collect();
-        formers.extend((grown_rows > 0).then(|| Former::growing(&growing, &all, 0)));
+        formers.extend(
+            (grown_rows > 0).then(|| Former::growing(&growing, RowMap::consecutive(&all, 0))),
+        );
         assert!(Former::pay(&formers, PARAMS, rows.len()), "{name}");
         let found = recall(&build(&rows, Known::Formers(formers)), &rows);
         let anew = recall(&build(&rows, Known::Nothing), &rows);
@@ -201,8 +203,11 @@ fn graphs_are_of_use_where_few_rows_must_be_searched_for() {
     let rows = vectors(&(0..400).collect::<Vec<_>>(), 1_000);
     let index = build(&rows, Known::Nothing);
     let kept: Vec<u32> = (0..400).collect();
-    let formers =
-        |count: u32| (0..count).filter_map(|at| Former::of(&index, &kept, 400 * at)).collect();
+    let formers = |count: u32| {
+        (0..count)
+            .filter_map(|at| Former::of(&index, RowMap::consecutive(&kept, 400 * at)))
+            .collect()
+    };
     let is_used = |count: u32, params: GraphParams, rows: u32| {
         !matches!(Known::of(formers(count), &IndexParams::Graph(params), rows), Known::Nothing)
     };
@@ -216,7 +221,7 @@ fn graphs_are_of_use_where_few_rows_must_be_searched_for() {
     let growing = GrowingRecords::new(hasty, &rows, 400).expect("right parameters");
     (0..100).for_each(|_| growing.insert_next(|row| rows.row(row)).expect("there is room"));
     let mut with_growing: Vec<_> = formers(1);
-    with_growing.push(Former::growing(&growing, &kept[..100], 400));
+    with_growing.push(Former::growing(&growing, RowMap::consecutive(&kept[..100], 400)));
     assert!(Former::pay(&with_growing, PARAMS, 500), "a small one may be worse");
     let flat = Known::of(formers(1), &IndexParams::Flat, 400);
     assert!(matches!(flat, Known::Nothing));
@@ -227,7 +232,7 @@ fn the_landmarks_of_a_compact_graph_outlive_its_merge() {
     let params = GraphParams { codes: vicinal_types::GraphCodes::Compact, ..PARAMS };
     let landmarks = |index: &Index, numbers: &[u32]| {
         let Index::Graph(graph) = index else { panic!("a graph was asked for") };
-        let vertices = Former::of(index, &[], 0).unwrap().landmarks().iter();
+        let vertices = Former::of(index, RowMap::consecutive(&[], 0)).unwrap().landmarks().iter();
         BTreeSet::from_iter(vertices.map(|of| numbers[graph.order.get()[*of as usize] as usize]))
     };
     let build = |numbers: &[u32], known| {
@@ -240,7 +245,10 @@ fn the_landmarks_of_a_compact_graph_outlive_its_merge() {
     let first = build(&all, Known::Nothing);
     let kept = Vec::from_iter((0..4_000).filter(|row| row % 7 != 3));
     let numbers = Vec::from_iter(kept.iter().copied().chain(4_000..4_600));
-    let merged = build(&numbers, Known::Formers(vec![Former::of(&first, &kept, 0).unwrap()]));
+    let merged = build(
+        &numbers,
+        Known::Formers(vec![Former::of(&first, RowMap::consecutive(&kept, 0)).unwrap()]),
+    );
     let (before, after) = (landmarks(&first, &all), landmarks(&merged, &numbers));
     let staying = before.intersection(&after).count();
     assert!(4 * staying >= 3 * before.len(), "{staying} of {}", before.len());
