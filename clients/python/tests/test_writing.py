@@ -7,7 +7,16 @@ from typing import Any
 import numpy as np
 import pytest
 
-from vicinal import Collection, Column, Database, InvalidArgument, Vector, Written
+from vicinal import (
+    Collection,
+    Column,
+    Database,
+    InvalidArgument,
+    ResourceExhausted,
+    UpdatedParts,
+    Vector,
+    Written,
+)
 from vicinal.types import Element
 
 MATRIX = np.arange(6, dtype=np.float32).reshape(3, 2)
@@ -105,6 +114,33 @@ def test_a_load_can_have_more_rows_than_a_request(db: Database) -> None:
     assert steps == sorted(steps)
     assert steps[0] < steps[-1] == (70_000, 70_000)
     assert points.delete(range(70_000)) == 70_000
+
+
+def test_an_update_in_parts_is_interrupted_goes_on_and_is_undone(db: Database) -> None:
+    points = db.create("a", vector=Vector(1, "l2", index="flat"), columns={"n": int})
+    points.insert({"id": range(70_000), "vector": np.ones((70_000, 1)), "n": [1] * 70_000})
+    with pytest.raises(ResourceExhausted, match="in_parts"):
+        points.update_where("n > 0", {"n": 2})
+    told: list[UpdatedParts] = []
+
+    def stop(done: UpdatedParts) -> None:
+        told.append(done)
+        if done.updated > 10_000:
+            raise KeyError
+
+    with pytest.raises(KeyError):
+        points.update_where("n > 0", {"n": 2}, in_parts=True, on_part=stop)
+    assert 10_000 < told[-1].updated == points.count("n = 2") < 70_000
+    with pytest.raises(InvalidArgument, match="another collection, filter, key or values"):
+        points.update_where("n > 0", {"n": 3}, in_parts=True, after=told[-1])
+    with pytest.raises(InvalidArgument, match="in_parts"):
+        points.update_where("n > 0", {"n": 2}, after=told[-1])
+    steps = []
+    updated = points.update_where(
+        "n > 0", {"n": 2}, in_parts=True, after=told[-1], progress=lambda *step: steps.append(step)
+    )
+    assert updated == points.count("n = 2") == steps[-1][0] == 70_000
+    assert points.undo(updated)["restored"] == points.count("n = 1") == 70_000
 
 
 def test_a_load_can_have_more_bytes_than_a_request(

@@ -47,6 +47,7 @@ from .types import (
     Refused,
     Replaced,
     Tenant,
+    UpdatedParts,
     Written,
 )
 
@@ -95,6 +96,7 @@ __all__ = [
     "Unauthenticated",
     "Unavailable",
     "Unimplemented",
+    "UpdatedParts",
     "Vector",
     "Word",
     "Written",

@@ -244,6 +244,16 @@ class Embedded(NamedTuple):
     refused: list[Refused]
 
 
+class UpdatedParts(NamedTuple):
+    """What `Collection.update_where` with `in_parts` has done so far."""
+
+    updated: int
+    positions: list[Message]
+    """Its writes, for `Collection.undo`."""
+    cursor: bytes
+    """Where the next part begins."""
+
+
 class Applied(TypedDict):
     """The difference between a collection and its new declaration."""
 

@@ -103,6 +103,18 @@ export type AggregateOptions = ReadOptions &
     limit: number;
   }>;
 
+export type UpdateWhereOptions = CountOptions &
+  Keyed &
+  Optional<{
+    parameters: Parameters;
+    /** Update any number of rows, in several writes. */
+    inParts: boolean;
+    /** Is told after each part the rows of this call so far, and the `cursor` of the rest. */
+    progress: (rows: number, cursor: string | undefined) => void;
+    /** The same update goes on from there. */
+    cursor: string;
+  }>;
+
 /** The outcome of `replace`. */
 export interface Replaced {
   inserted: number;
@@ -327,15 +339,27 @@ export class Collection<R extends object = Row> {
     }
   }
 
-  /** Gives all rows that pass the same values, at once in each shard. Returns their number. */
+  /**
+   * Gives all rows that pass the same values, at once in each shard. Returns their number. With
+   * `inParts`, any number of rows may pass, and others see the update happen bit by bit.
+   */
   async updateWhere(
     filter: string,
     values: Values<R>,
-    { onCopies, ...options }: CountOptions & Keyed & Optional<{ parameters: Parameters }> = {},
+    { onCopies, inParts, progress, cursor, ...options }: UpdateWhereOptions = {},
   ): Promise<number> {
+    if (!inParts && (progress || cursor)) throw invalid("`progress` and `cursor` need `inParts`");
     const types = needsTypes(values) ? await this.#types(options) : undefined;
     const fields = { filter, values: packedRow(values, types, "values") };
-    return told(await this.#remote.send("update", "write", fields, options), onCopies).updated;
+    let updated = 0;
+    do {
+      const part = inParts ? { ...fields, in_parts: true, cursor: cursor ?? "" } : fields;
+      const answer = told(await this.#remote.send("update", "write", part, options), onCopies);
+      updated += answer.updated;
+      cursor = answer.next ?? undefined;
+      progress?.(updated, cursor);
+    } while (cursor);
+    return updated;
   }
 
   /** Embeds the rows that lack a vector in a column with a model. If it fails, run it again. */

@@ -11,6 +11,7 @@ export type {
   LoadOptions,
   Replaced,
   ScrollOptions,
+  UpdateWhereOptions,
   Word,
 } from "./collection.js";
 export { Collection } from "./collection.js";

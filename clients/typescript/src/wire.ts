@@ -1294,8 +1294,12 @@ export type Ttl = {
 export type Unsigned = string | number;
 
 export type UpdateRequest = {
+  /** With `in_parts`: the `next` of the answer before. */
+  cursor?: string | undefined;
   /** A condition, such as `price < {max} and category in ["a", "b"]`. */
   filter?: string | null | undefined;
+  /** With `values`: update any number of rows, a part in each call. Repeat the call with the answer's `next` as `cursor` until there is none. The first call changes nothing. */
+  in_parts?: boolean | undefined;
   /** With a shard key: the tenant. The request sees only its rows. Ids need it, unless a row rule fixes it. */
   key?: Id | null | undefined;
   /** The values of the `{names}` in the condition. They are never read as its text. */
@@ -1316,6 +1320,8 @@ export type UpdateResponse = {
   copies?: Copies | null | undefined;
   /** The places in `rows`, from 0, of those that do not exist, do not pass the filter or have another version. */
   missing: Array<number>;
+  /** With `in_parts`: the `cursor` of the next part. It is null after the last. */
+  next?: string | null | undefined;
   positions: Array<Position>;
   updated: number;
 };
@@ -5838,12 +5844,16 @@ export type vicinal_v1_UpdateRequest = {
   collection?: string | undefined;
   /** At least one scalar or vector column. */
   columns?: Array<vicinal_v1_ColumnValues> | undefined;
+  /** With `in_parts`: the `next` of the answer before. A call that is repeated with the same cursor gets the outcome of its first attempt, whatever its `request_id`. */
+  cursor?: string | undefined;
   /** Default: `default`. */
   database?: string | undefined;
-  /** Without `ids`: updates all rows that pass when the write is applied. Every column has one value, which all rows get. If more rows of a shard pass than one update allows, the call fails with RESOURCE_EXHAUSTED and changes nothing in that shard. With `ids`: updates only the listed rows that pass. */
+  /** Without `ids`: updates all rows that pass when the write is applied. Every column has one value, which all rows get. If more rows of a shard pass than one update allows, the call fails with RESOURCE_EXHAUSTED and changes nothing in that shard, unless you set `in_parts`. With `ids`: updates only the listed rows that pass. */
   filter?: vicinal_v1_Filter | undefined;
   /** 1 to 65,536 ids, or none to select by `filter`. Every column has one value per id. Long vectors lower the limit: the updated rows may hold at most 192 MiB of vectors, changed or not. */
   ids?: vicinal_v1_Ids | undefined;
+  /** With `filter` and without `ids`: updates any number of rows, a part in each call. Repeat the call with the answer's `next` as `cursor` until that is empty. The first call changes nothing. Every row that passes from the first call to the last is updated, but not all at once. `now()` is the time of the first call. A release without it updates at once. */
+  inParts?: boolean | undefined;
   /** With a shard key: the tenant of the ids. It is required unless the caller's row rule fixes it. */
   key?: vicinal_v1_Value | undefined;
   options?: vicinal_v1_WriteOptions | undefined;
@@ -5855,6 +5865,8 @@ export type vicinal_v1_UpdateResponse = {
   copies?: vicinal_v1_Copies | undefined;
   /** Zero-based indexes of the ids whose rows do not exist, do not pass the filter or have another version. */
   missing?: Array<number> | undefined;
+  /** With `in_parts`: the cursor of the next part. Empty after the last. The other fields are of this part. */
+  next?: string | undefined;
   positions?: Array<vicinal_v1_Position> | undefined;
   /** Rows updated. */
   updated?: string | undefined;

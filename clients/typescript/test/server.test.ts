@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { connect, LoadError, marked } from "vicinal";
+import { connect, LoadError, marked, type Position } from "vicinal";
 import { PATIENCE_MS, serve } from "./servers.js";
 
 const LARGEST = 2n ** 63n - 1n;
@@ -135,6 +135,28 @@ test("writes say what they did", async () => {
   assert.equal(await items.delete({ filter: "price = {it}", parameters: { it: 60 } }), 3);
   assert.equal(await items.delete([0, 0n, 99]), 1);
   assert.equal(await items.count(), 8);
+});
+
+test("an update in parts is interrupted, goes on, and is undone", async () => {
+  const items = await database().create("items", SHOP);
+  const row = (id: number) => ({ id, vector: [id, 0], title: "", price: 1 });
+  await items.insert(Array.from({ length: 70_000 }, (_, id) => row(id)));
+  await assert.rejects(items.updateWhere("price > 0", { price: 2 }), /in_parts/);
+  const positions: Position[] = [];
+  const onPositions = (some: Position[]) => positions.push(...some);
+  let rest = "";
+  const stop = (rows: number, cursor: string | undefined) => {
+    rest = cursor ?? "";
+    if (rows > 10_000) throw new Error("enough");
+  };
+  const first = { inParts: true, progress: stop, onPositions };
+  await assert.rejects(items.updateWhere("price > 0", { price: 2 }, first), /enough/);
+  const done = await items.count({ filter: "price = 2" });
+  const second = { inParts: true, cursor: rest, onPositions };
+  assert.equal(await items.updateWhere("price > 0", { price: 2 }, second), 70_000 - done);
+  assert.equal(await items.count({ filter: "price = 2" }), 70_000);
+  assert.equal((await items.undo({ positions })).restored, 70_000);
+  await assert.rejects(items.updateWhere("true", { price: 2 }, { cursor: rest }), /inParts/);
 });
 
 test("tenants have their own ids, and are listed and dropped", async () => {

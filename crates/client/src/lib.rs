@@ -123,7 +123,7 @@ pub use spec::{
 };
 pub use tenants::{KeyValue, Tenant, TenantPages, TenantSize};
 pub use tonic::Code;
-pub use update::UpdateWhere;
+pub use update::{UpdateParts, UpdateWhere, UpdatedPart};
 pub use upsert::UpsertIf;
 pub use versioned::Versioned;
 pub use vicinal_types::{

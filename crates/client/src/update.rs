@@ -17,6 +17,26 @@ pub struct UpdateWhere {
     values: Rows,
 }
 
+/// An update by filter that is sent in parts, created by [`UpdateWhere::in_parts`].
+#[derive(Clone, Debug)]
+pub struct UpdateParts {
+    collection: Collection,
+    message: unfrozen::UpdateRequest,
+    has_ended: bool,
+}
+
+/// The outcome of one part of an update, or of several.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct UpdatedPart {
+    /// Rows that were updated.
+    pub updated: u64,
+    /// Its writes. An [undo](Collection::undo) of those of all parts takes the update back.
+    pub positions: Vec<proto::Position>,
+    /// How safe it is.
+    pub copies: Option<proto::Copies>,
+}
+
 impl Collection {
     /// Updates existing rows by id with the columns in `rows`. Other columns keep their values. The
     /// answer lists the ids that do not exist.
@@ -74,7 +94,7 @@ impl Collection {
             filter,
             columns,
             options: self.client().write_options(),
-            versions: Vec::new(),
+            ..Default::default()
         };
         let aim = self.client().aim_ids(self.name(), key, message.ids.as_ref());
         let send = |link: Link, request| {
@@ -97,14 +117,87 @@ impl UpdateWhere {
         Self { values: self.values.vectors(name, vector), ..self }
     }
 
+    /// Sends it in parts, so that any number of rows may pass. They are not updated all at once.
+    pub fn in_parts(self) -> UpdateParts {
+        let message = unfrozen::UpdateRequest {
+            database: self.collection.client().database(),
+            collection: self.collection.name().to_owned(),
+            filter: Some(self.filter.into_message()),
+            columns: self.values.into_message().columns,
+            in_parts: true,
+            ..Default::default()
+        };
+        UpdateParts { collection: self.collection, message, has_ended: false }
+    }
+
     /// Sends the update.
     ///
     /// # Errors
     /// `INVALID_ARGUMENT` for an invalid filter or value, or `RESOURCE_EXHAUSTED` if more rows pass
-    /// than one update allows.
+    /// than one update allows. [`in_parts`](Self::in_parts) has no such limit.
     pub async fn send(self) -> Result<proto::UpdateResponse> {
         let filter = Some(self.filter.into_message());
         let columns = self.values.into_message().columns;
         self.collection.update_rows(None, None, filter, columns).await
+    }
+}
+
+impl UpdateParts {
+    /// Goes on where the same update was interrupted, by the [`cursor`](Self::cursor) that it had then.
+    #[must_use]
+    pub fn continuing(mut self, cursor: Vec<u8>) -> Self {
+        self.message.cursor = cursor;
+        self
+    }
+
+    /// Where the next part begins. It is empty before the first and after the last.
+    pub fn cursor(&self) -> &[u8] {
+        &self.message.cursor
+    }
+
+    /// Updates the next part; none after the last. The first one only plans.
+    ///
+    /// # Errors
+    /// `INVALID_ARGUMENT` for an invalid filter or value. After any other failure, call it again to go on with the
+    /// same part.
+    pub async fn next_part(&mut self) -> Result<Option<UpdatedPart>> {
+        if self.has_ended {
+            return Ok(None);
+        }
+        let client = self.collection.client();
+        let message =
+            unfrozen::UpdateRequest { options: client.write_options(), ..self.message.clone() };
+        let aim = client.aim_ids(self.collection.name(), None, None);
+        let send = |link: Link, request| {
+            link.unary::<_, proto::UpdateResponse>("/vicinal.v1.Rows/Update", request)
+        };
+        let proto::UpdateResponse { updated, positions, copies, next, .. } =
+            client.call_aimed((aim, message), send, |answer| &answer.positions).await?;
+        self.has_ended = next.is_empty();
+        self.message.cursor = next;
+        Ok(Some(UpdatedPart { updated, positions, copies }))
+    }
+
+    /// Updates all parts that are left, and adds their outcomes up.
+    ///
+    /// # Errors
+    /// As [`next_part`](Self::next_part). Use that to keep the outcomes of the parts before a failure.
+    pub async fn send(mut self) -> Result<UpdatedPart> {
+        let mut all = UpdatedPart::default();
+        while let Some(part) = self.next_part().await? {
+            all.add(part);
+        }
+        Ok(all)
+    }
+}
+
+impl UpdatedPart {
+    /// Adds the outcome of another part. The copies are the fewest that either had.
+    pub fn add(&mut self, other: Self) {
+        self.updated += other.updated;
+        self.positions.extend(other.positions);
+        let is_pending = self.copies.iter().chain(&other.copies).any(|copies| copies.pending);
+        self.copies = self.copies.into_iter().chain(other.copies).min_by_key(|of| of.synced);
+        self.copies.iter_mut().for_each(|copies| copies.pending = is_pending);
     }
 }

@@ -101,10 +101,10 @@ impl Versioned {
             database: client.database(),
             collection: name.to_owned(),
             options: client.write_options(),
-            filter: None,
             ids,
             columns,
             versions,
+            ..Default::default()
         };
         let send = |link: Link, request| {
             link.unary::<_, proto::UpdateResponse>("/vicinal.v1.Rows/Update", request)

@@ -3,12 +3,12 @@
 use crate::confirmation::{confirmed, is_attended};
 use clap::builder::NonEmptyStringValueParser;
 use serde_json::json;
-use vicinal_client::proto::{Position, UndoResponse};
+use vicinal_client::proto::UndoResponse;
 use vicinal_client::{Collection, Moment, Undo, Value, embedding};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::FilterArgs;
-use vicinal_terminal::flags::{parse_moment, parse_position, session_text};
+use vicinal_terminal::flags::{Writes, parse_moment, parse_writes, session_text};
 use vicinal_terminal::tenant::KeyArgs;
 use vicinal_terminal::{output, way_back};
 
@@ -32,9 +32,9 @@ pub struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// Take back the writes at these positions. Rows that were changed since stay as they are.
-    #[arg(long, group = "writes", value_name = "SHARD:INDEX,…", value_delimiter = ',', value_parser = parse_position)]
-    write: Vec<Position>,
+    /// Take back the writes at these positions, or in a range like 4:1093-1120. Rows that were changed since stay as they are.
+    #[arg(long, group = "writes", value_name = "SHARD:INDEX,…", value_delimiter = ',', value_parser = parse_writes)]
+    write: Vec<Writes>,
 
     /// Refuse unless the id of the server's cluster begins like this. At another site, the same positions are other writes.
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
@@ -70,11 +70,12 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         if let Some(expected) = &args.cluster {
             check_cluster(&collection, expected).await?;
         }
+        let positions = Vec::from_iter(args.write.iter().flat_map(Writes::positions));
         let filter = args.filter.filter()?;
         let key = args.key.ask(&collection).await?.map(|tenant| tenant.key);
         let request = |since: Option<Moment>| {
             let since = since.map(|moment| collection.undo_since(moment));
-            let undo = since.unwrap_or_else(|| collection.undo(&args.write));
+            let undo = since.unwrap_or_else(|| collection.undo(&positions));
             let undo = filter.iter().cloned().fold(undo, Undo::filter);
             key.iter().cloned().fold(undo, Undo::key)
         };

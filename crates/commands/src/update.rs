@@ -1,9 +1,15 @@
 //! `vicinal update`.
 
+mod parts;
+
 use crate::describe::multi;
 use crate::past::Past;
+use parts::{Progress, Signals, Stop};
 use serde_json::json;
-use vicinal_client::{Rows, ScalarType, Scalars, Vectors, proto, scalar_type, vector_type};
+use vicinal_client::{
+    Collection, Filter, Rows, ScalarType, Scalars, UpdateWhere, Vectors, proto, scalar_type,
+    vector_type,
+};
 use vicinal_files::{parse_multi, parse_sparse, parse_value, parse_vector, scalars};
 use vicinal_terminal::connection::{Target, block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
@@ -22,7 +28,8 @@ Examples:
   vicinal update -c words 42 --filter 'version={v}' --param v=3 --set version=4
   vicinal update -c docs 42 --set splade='{7:0.5,90:1.2}'
   vicinal update -c docs 42 --set tokens='[[0.1,0.2],[0.3,0.4]]'
-  vicinal update -c words --filter 'relations<{least}' --param least=2 --set gloss=null";
+  vicinal update -c words --filter 'relations<{least}' --param least=2 --set gloss=null
+  vicinal update -c shop --filter 'season = \"summer\"' --set on_sale=true --in-parts";
 
 /// The arguments of `vicinal update`.
 #[derive(Debug, clap::Args)]
@@ -32,7 +39,7 @@ pub struct Args {
 
     /// Ids of the rows to update. With --filter, only those that pass are updated. Without ids, all
     /// rows that pass are updated.
-    #[arg(value_name = "ID", allow_negative_numbers = true, required_unless_present = "filter")]
+    #[arg(value_name = "ID", allow_negative_numbers = true, required_unless_present_any = ["filter", "in_parts"])]
     ids: Vec<String>,
 
     #[command(flatten)]
@@ -45,6 +52,14 @@ pub struct Args {
     /// column's type, a JSON list for an array, or `null`. Quoted text is always a string.
     #[arg(long = "set", value_name = "NAME=VALUE", required = true)]
     sets: Vec<String>,
+
+    /// Update any number of rows by --filter, in several writes. Other readers see it happen bit by bit.
+    #[arg(long, requires = "filter", conflicts_with = "ids")]
+    in_parts: bool,
+
+    /// Go on with an update in parts that was interrupted. It has printed this word.
+    #[arg(long = "continue", value_name = "WORD", requires = "in_parts", value_parser = Progress::parse)]
+    progress: Option<Progress>,
 
     /// Print JSON.
     #[arg(long)]
@@ -68,14 +83,18 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let past = Past::warn_if_small(&collection).await;
         let answer = match filter {
             Some(filter) if ids.is_empty() => {
-                let mut update = collection.update_where(filter);
+                let mut update = collection.update_where(filter.clone());
                 for set in &args.sets {
                     update = match parse_set(set, 1, (&spec, &described))? {
                         (name, NewValues::Scalars(values)) => update.column(name, values),
                         (name, NewValues::Vectors(vectors)) => update.vector(name, vectors),
                     };
                 }
-                update.send().await?
+                if args.in_parts {
+                    in_parts(args, &collection, &past, update, filter).await?
+                } else {
+                    update.send().await?
+                }
             }
             filter => {
                 let mut rows = Rows::new(parse_ids(&ids, &spec)?);
@@ -96,10 +115,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let missing: Vec<_> = answer.missing.iter().map(|at| &ids[*at as usize]).collect();
         let (updated, positions) = (answer.updated, &answer.positions);
         if args.json {
-            let (session, copies) = (session_text(positions), copies_json(answer.copies));
-            return output::json(
-                &json!({ "updated": updated, "missing": missing, "session": session, "copies": copies }),
-            );
+            return output::json(&answer_json(&answer, &json!(missing)));
         }
         output::note(written_text("updated", updated, answer.copies));
         for id in missing {
@@ -107,6 +123,43 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         }
         past.offer(&args.target, positions, updated, answer.copies).await;
         Ok(())
+    })
+}
+
+fn answer_json(answer: &proto::UpdateResponse, missing: &serde_json::Value) -> serde_json::Value {
+    let (session, copies) = (session_text(&answer.positions), copies_json(answer.copies));
+    json!({ "updated": answer.updated, "missing": missing, "session": session, "copies": copies })
+}
+
+/// Sends an update in parts, and adds their answers up.
+async fn in_parts(
+    args: &Args,
+    collection: &Collection,
+    past: &Past<'_>,
+    update: UpdateWhere,
+    filter: Filter,
+) -> Result<proto::UpdateResponse, Failure> {
+    let mut progress = args.progress.clone().unwrap_or_default();
+    // Rows that are updated already may still pass.
+    let is_new = args.progress.is_none();
+    let total = if is_new { Some(collection.count_where(filter).await?) } else { None };
+    let parts = update.in_parts().continuing(progress.cursor.clone());
+    let before = progress.done.updated;
+    let outcome = progress.run(parts, total, Signals::listen()?).await;
+    let done = &progress.done;
+    if let Err(stop) = outcome {
+        // A word that is refused at once may belong to another update.
+        if done.updated > before || !matches!(stop, Stop::Refused(_)) {
+            progress.advice(&stop).into_iter().for_each(output::note);
+            past.offer(&args.target, &done.positions, done.updated, done.copies).await;
+        }
+        return Err(stop.into());
+    }
+    Ok(proto::UpdateResponse {
+        updated: done.updated,
+        positions: done.positions.clone(),
+        copies: done.copies,
+        ..Default::default()
     })
 }
 

@@ -5,6 +5,7 @@ use crate::error::FilterError;
 use crate::expression::Expression;
 use crate::parameters::Parameters;
 use crate::tree::{Node, NodeKind, Operator};
+use crate::value::Value;
 
 /// A row filter: a condition as it was written, and the values of its parameters.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,6 +35,20 @@ impl RowFilter {
         }
         let expression = Expression::new(Node::call(Operator::And, roots.into()))?;
         Ok(Self { expression, parameters })
+    }
+
+    /// The same filter with a fixed value of `now()`, in microseconds since 1970.
+    ///
+    /// # Errors
+    /// If it is past a limit.
+    pub fn at(self, now: i64) -> Result<Self, FilterError> {
+        if !self.expression.uses_now() {
+            return Ok(self);
+        }
+        let mut parameters = Parameters::from([(NOW.to_owned(), Value::Timestamp(now))]);
+        parameters.add_prefixed("f_", &self.parameters);
+        let root = with_fixed_now(&prefixed(self.expression.root(), "f_"));
+        Ok(Self { expression: Expression::new(root)?, parameters })
     }
 
     /// Refuses a filter that would take too much memory with a copy of each parameter at each use.
@@ -76,6 +91,19 @@ impl RowFilter {
         let mut values: Vec<_> = values.collect();
         values.sort_unstable();
         format!("{}{}", self.expression, values.concat())
+    }
+}
+
+/// The parameter that stands for `now()`. It has none of the prefixes.
+const NOW: &str = "moment";
+
+fn with_fixed_now(node: &Node) -> Node {
+    match node.kind() {
+        NodeKind::Call(Operator::Now, _) => Node::parameter(NOW),
+        NodeKind::Call(operator, operands) => {
+            Node::call(*operator, operands.iter().map(with_fixed_now).collect())
+        }
+        NodeKind::Column(_) | NodeKind::Value(_) | NodeKind::Parameter(_) => node.clone(),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Flags and flag values that several commands share.
 
 use crate::failure::Failure;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 use vicinal_client::proto::{self, CollectionSpec, IdType};
 use vicinal_client::{Effort, ElementType, Metric, Moment};
@@ -90,6 +91,48 @@ pub fn parse_position(text: &str) -> Result<proto::Position, &'static str> {
         Some(proto::Position { shard: shard.parse().ok()?, index: index.parse().ok()? })
     });
     position.ok_or("write two numbers like 1:57, as a write prints them with --json")
+}
+
+/// Writes of one shard that follow each other in its log.
+#[derive(Clone, Debug)]
+pub struct Writes {
+    shard: u64,
+    indexes: RangeInclusive<u64>,
+}
+
+/// A range names at most so many writes.
+const RANGE_WRITES_MAX: u64 = 100_000;
+
+impl Writes {
+    /// Their positions.
+    pub fn positions(&self) -> impl Iterator<Item = proto::Position> + use<> {
+        let shard = self.shard;
+        self.indexes.clone().map(move |index| proto::Position { shard, index })
+    }
+}
+
+/// Parses a position like `1:57`, or a range like `1:57-60`.
+pub fn parse_writes(text: &str) -> Result<Writes, &'static str> {
+    let (first, last) = text.split_once('-').map_or((text, None), |(of, last)| (of, Some(last)));
+    let proto::Position { shard, index } = parse_position(first)?;
+    let last = last.map_or(Some(index), |last| last.parse().ok());
+    let last = last.filter(|last| last.checked_sub(index).is_some_and(|of| of < RANGE_WRITES_MAX));
+    let last = last.ok_or("write a range like 1:57-60, of at most 100,000 writes")?;
+    Ok(Writes { shard, indexes: index..=last })
+}
+
+/// Positions as `undo --write` takes them, with ranges for three or more.
+pub fn writes_text(positions: &[proto::Position]) -> String {
+    let mut sorted = positions.to_vec();
+    sorted.sort_by_key(|at| (at.shard, at.index));
+    let runs = sorted.chunk_by(|a, b| a.shard == b.shard && a.index + 1 == b.index);
+    let short =
+        runs.flat_map(|run| run.chunks(usize::try_from(RANGE_WRITES_MAX).unwrap_or(usize::MAX)));
+    let text = |run: &[proto::Position]| match run {
+        [first, _, .., last] => format!("{}:{}-{}", first.shard, first.index, last.index),
+        _ => session_text(run),
+    };
+    Vec::from_iter(short.map(text)).join(",")
 }
 
 impl EffortArgs {

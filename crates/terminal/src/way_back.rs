@@ -1,7 +1,7 @@
 //! The advice that names the command which takes writes back.
 
 use crate::connection::Target;
-use crate::flags::session_text;
+use crate::flags::writes_text;
 use crate::output;
 use vicinal_client::proto::Position;
 use vicinal_client::{Collection, Value};
@@ -43,7 +43,7 @@ pub async fn short(
 /// The flags of `undo` for some writes. They name the cluster, since another one has other writes at
 /// the same positions. A server that does not tell its id gets the positions alone.
 pub async fn write_flags(collection: &Collection, positions: &[Position]) -> String {
-    let write = session_text(positions);
+    let write = writes_text(positions);
     match collection.cluster_id().await {
         Ok(id) => format!("--write {write} --cluster {id:.CLUSTER_CHARS$}"),
         Err(_) => format!("--write {write}"),

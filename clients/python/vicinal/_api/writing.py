@@ -10,8 +10,9 @@ from .._data.schema import Schema
 from .._data.tables import Source
 from .._data.values import filter_message, is_many
 from .._names import listed
+from .._progress import Meter
 from ..errors import Error, InvalidArgument, PermissionDenied, Unimplemented
-from ..types import Copies, Count, Key, Message, Names, Parameters, Progress, Written
+from ..types import Copies, Count, Key, Message, Names, Parameters, Progress, UpdatedParts, Written
 from .copies import counted, weakest
 from .embedding import with_vector
 from .handles import CollectionHandle, remote_of
@@ -119,17 +120,46 @@ async def update_where(
     values: Mapping[str, object],
     *,
     parameters: Parameters | None = None,
+    in_parts: bool = False,
+    progress: Progress = None,
+    on_part: Callable[[UpdatedParts], object] | None = None,
+    after: UpdatedParts | None = None,
 ) -> Count:
-    """Gives all rows that pass the same values, at once in each shard. Returns their number."""
+    """Gives all rows that pass the same values, at once in each shard. Returns their number.
+
+    in_parts: update any number of rows, in several writes. Others see it happen bit by bit.
+    on_part: is told after each part but the last what is done so far.
+    after: what `on_part` was last told. The same update then goes on from there.
+    """
+    if not in_parts and (on_part or after):
+        raise InvalidArgument("`on_part` and `after` need `in_parts=True`")
     remote, passing = remote_of(self), filter_message(filter, parameters)
     values = await with_vector(remote, dict(values))
+    done = after or UpdatedParts(0, [], b"")
+    copies: Copies | None = None
 
-    async def attempt(schema: Schema) -> Count:
+    async def attempt(schema: Schema) -> Message:
         columns = [encode_column(name, [value], schema).message for name, value in values.items()]
-        answer = await remote.call("Rows/Update", {"filter": passing, "columns": columns})
-        return counted(answer["updated"], weakest(None, answer), answer["positions"])
+        request: Message = {"filter": passing, "columns": columns}
+        if in_parts:
+            request |= {"in_parts": True, "cursor": done.cursor}
+        return await remote.call("Rows/Update", request)
 
-    return await remote.with_schema(attempt)
+    with Meter(progress if in_parts else False, self.name, "rows") as meter:
+        while True:
+            try:
+                answer = await remote.with_schema(attempt)
+            except Error as error:
+                error.may_be_applied |= bool(done.positions)
+                raise
+            copies = weakest(copies, answer)
+            positions = done.positions + answer["positions"]
+            done = UpdatedParts(done.updated + answer["updated"], positions, answer["next"])
+            meter.show(done.updated, None)
+            if not done.cursor:
+                return counted(done.updated, copies, positions)
+            if on_part:
+                on_part(done)
 
 
 async def delete(

@@ -1,7 +1,9 @@
 //! The verbs that change rows.
 
 use super::Asked;
-use super::options::{Filtered, Keyed, Position, Writing, filter_of, positions};
+use super::options::{
+    Filtered, Keyed, Position, Writing, cursor_of, filter_of, next_of, positions,
+};
 use crate::json::{Raw, at, has_no_items};
 use crate::reply::Reply;
 use crate::rows::{AnyRow, Gaps, Id, Parameters, Tenant, columns_of, ids_of, row_batch, take_key};
@@ -40,6 +42,11 @@ pub(super) struct Update {
     /// In place of `rows`: the values for all rows that pass `filter`.
     #[schemars(with = "Option<AnyRow>")]
     values: Option<Raw>,
+    /// With `values`: update any number of rows, a part in each call. Repeat the call with the answer's `next` as
+    /// `cursor` until there is none. The first call changes nothing.
+    in_parts: bool,
+    /// With `in_parts`: the `next` of the answer before.
+    cursor: String,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
@@ -93,6 +100,10 @@ pub(super) struct Updated {
     /// The places in `rows`, from 0, of those that do not exist, do not pass the filter or have another
     /// version.
     missing: Vec<u32>,
+    /// With `in_parts`: the `cursor` of the next part. It is null after the last.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    next: Option<serde_json::Value>,
     #[serde(flatten)]
     safety: Acknowledged,
 }
@@ -236,10 +247,23 @@ pub(super) async fn update(
         _ => return Err(Error::invalid("give either `rows`, or `values` and `filter`")),
     };
     let ((database, collection), options) = (asked.names(), asked.options(&writing));
-    let request =
-        v1::UpdateRequest { key, database, collection, ids, filter, columns, options, versions };
-    let v1::UpdateResponse { updated, missing, positions, copies } = asked.send(request).await?;
-    Ok(Reply::of(&Updated { updated, missing, safety: Acknowledged::new(&positions, copies) }))
+    let request = v1::UpdateRequest {
+        key,
+        database,
+        collection,
+        ids,
+        filter,
+        columns,
+        options,
+        versions,
+        in_parts: update.in_parts,
+        cursor: cursor_of(&update.cursor)?,
+    };
+    let v1::UpdateResponse { updated, missing, positions, copies, next } =
+        asked.send(request).await?;
+    let safety = Acknowledged::new(&positions, copies);
+    let next = update.in_parts.then(|| next_of(&next).into());
+    Ok(Reply::of(&Updated { updated, missing, next, safety }))
 }
 
 pub(super) async fn delete(

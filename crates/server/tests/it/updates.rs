@@ -1,5 +1,7 @@
 //! Updates and conditional upserts, end to end: by ids, by filter, and with errors.
 
+mod parts;
+
 use crate::serving::{TestServer, batch, filter, ids};
 use tonic::Code;
 use vicinal_api::v1;

@@ -21,6 +21,16 @@ impl Digest {
             .bytes(kind.as_bytes())
     }
 
+    /// The same for a request that is hashed with or without an id.
+    pub(crate) fn always(kind: &str) -> Self {
+        Self(Some(0)).bytes(kind.as_bytes())
+    }
+
+    /// All bits of one that is [always](Self::always) made.
+    pub(crate) fn value(self) -> u64 {
+        self.0.expect("it is always made")
+    }
+
     pub(crate) fn rows(self, rows: Option<&v1::RowBatch>) -> Self {
         rows.map_or(self, |rows| self.message(rows.ids.as_ref()).columns(&rows.columns))
     }

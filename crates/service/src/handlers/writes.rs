@@ -1,6 +1,7 @@
 //! Writing rows.
 
 mod backlog;
+mod parts;
 
 pub(super) use backlog::Backlog;
 
@@ -9,6 +10,7 @@ use super::{Service, write_error};
 use crate::convert::Digest;
 use crate::route::Name;
 use crate::{convert, slow_checks};
+use std::sync::{Arc, OnceLock};
 use vicinal_api::v1;
 use vicinal_engine::{Collection, CollectionHandle, Copies, Missing, Write, WriteOutcome};
 use vicinal_gate::{Call, CancelOnDrop, look};
@@ -27,6 +29,8 @@ struct Place {
     /// The other rows that an upsert deletes.
     replaced: Option<Box<v1::Filter>>,
     digest: Digest,
+    /// Gets the outcome of the shards that have applied the write, if others fail.
+    partial: Option<Arc<OnceLock<WriteOutcome>>>,
 }
 
 impl Place {
@@ -43,6 +47,7 @@ impl Place {
             has_slow_check: filter.is_some_and(slow_checks::of_filter),
             versions: Vec::new(),
             replaced: None,
+            partial: None,
             digest: digest.filter(filter),
         }
     }
@@ -104,8 +109,8 @@ impl Service {
         self.admit_change(call, &collection.database)?;
         let (key, versions) =
             (place.key.as_ref(), convert::versions_in(collection.id, &place.versions)?);
-        let collection =
-            convert::keyed(collection.clone(), key)?.writing_until(cancel.cancel().clone());
+        let collection = collection.clone().keeping_partial(place.partial.clone());
+        let collection = convert::keyed(collection, key)?.writing_until(cancel.cancel().clone());
         let mut collection = collection.expecting(versions).with_digest(place.digest.finish());
         if let Some(filter) = &place.replaced {
             collection = collection.replacing(Some(convert::filter_in(v1::Filter::clone(filter))?));
@@ -218,6 +223,13 @@ impl Service {
         call: &Call,
         request: v1::UpdateRequest,
     ) -> Result<v1::UpdateResponse> {
+        if request.in_parts {
+            // Boxed, so that other updates do not carry this state.
+            return Box::pin(self.update_part(call, &request)).await;
+        }
+        if !request.cursor.is_empty() {
+            return Err(Error::invalid("only an update in parts has a cursor; set `in_parts`"));
+        }
         let v1::UpdateRequest {
             database,
             collection,
@@ -227,6 +239,7 @@ impl Service {
             options,
             key,
             versions,
+            ..
         } = request;
         let digest = Digest::of("update", options.as_ref()).message(ids.as_ref()).columns(&columns);
         let place = Place::new(database, collection, filter.as_ref(), digest).with(key, versions);
@@ -236,12 +249,17 @@ impl Service {
                 convert::update_in(collection, ids, filter, columns).map(Write::Update)
             })
             .await?;
-        Ok(v1::UpdateResponse {
+        Ok(self.updated(outcome))
+    }
+
+    fn updated(&self, outcome: WriteOutcome) -> v1::UpdateResponse {
+        v1::UpdateResponse {
             copies: self.copies_out(outcome.copies),
             updated: outcome.replaced,
             missing: outcome.left_out,
             positions: convert::positions_out(outcome.positions),
-        })
+            next: Vec::new(),
+        }
     }
 
     pub(crate) async fn drop_tenant(

@@ -5,7 +5,9 @@ use crate::embed::mock::Mock;
 use crate::process::{until, write_file};
 use crate::screens::in_terminal;
 use crate::standby::rows;
+use rustix::process::{Pid, Signal, kill_process};
 use std::io::Write as _;
+use std::process::Stdio;
 
 #[test]
 fn a_span_is_printed_as_a_time_that_can_be_repeated() {
@@ -99,6 +101,43 @@ fn an_import_that_overwrites_prints_its_way_back() {
         assert!(paste(&desk.server, &said).contains("50 rows restored"), "{flags}");
         assert!(rows(&desk.server, "docs") == before, "{flags}");
     }
+}
+
+#[test]
+fn an_update_in_parts_goes_on_after_a_signal_and_is_undone_as_a_whole() {
+    let desk = Desk::loaded(|setup| setup);
+    let file = desk.folder.path().join("many.csv");
+    let lines = (3_000..200_000).map(|id| format!("{id},t{},x,1,[1 2 3 4]\n", id % 3));
+    write_file(&file, format!("id,org,body,n,vector\n{}", String::from_iter(lines)));
+    desk.says(&format!("import -c docs {}", file.display()), &[]);
+    let line = "update -c docs --filter id>=3000 --set n=-5";
+    let words = |flags: &'static str| Vec::from_iter(line.split(' ').chain(flags.split(' ')));
+    assert!(desk.server.fails(&words("--json")).contains("--in-parts"));
+    let changed = || desk.server.run(&["count", "-c", "docs", "--filter", "n=-5"]);
+    let said = until("an update is interrupted", || {
+        let mut command = desk.server.command(&words("--in-parts"));
+        let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("a start");
+        until("it has begun", || (changed().trim() != "0").then_some(()));
+        kill_process(Pid::from_child(&child), Signal::TERM).expect("a process of ours");
+        let output = child.wait_with_output().expect("it ends");
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
+        if said.contains("--continue ") {
+            assert!(!output.status.success());
+            return Some(said);
+        }
+        desk.says("update -c docs --filter id>=3000 --set n=1 --in-parts", &[]);
+        None
+    });
+    let word = said.split_once("--continue ").and_then(|(_, rest)| rest.lines().next());
+    let other =
+        ["update", "-c", "docs", "--filter", "true", "--set", "n=1", "--in-parts", "--continue"];
+    let refusal = desk.server.fails(&[&other[..], &[word.expect(&said)]].concat());
+    assert!(refusal.contains("belongs to an update with another"), "{refusal}");
+    let again = format!("{line} --in-parts --continue {}", word.expect(&said));
+    let said = desk.says(&again, &["197,000"]);
+    assert_eq!(changed().trim(), "197000");
+    assert!(paste(&desk.server, &said).contains("197,000 rows restored"), "{said}");
+    assert_eq!(changed().trim(), "0");
 }
 
 #[test]
