@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures how a server of its own comes back from updates: ROWS rows are loaded, a
-# fifth of them replaced twice, and every second one deleted. Searches are compared with
+# fifth of them updated twice, and every second one deleted. Searches are compared with
 # exact ones all the while; the table says when disk use is back at 1.3 times that of a
 # fresh load of as many rows, and what searches come to then beside that load. Takes
 # about ten minutes on two cores; run nothing else meanwhile. Progress goes to stderr, a
@@ -76,12 +76,12 @@ say "loading $rows rows"
 load "$rows"
 searches "all of them, loaded" 5
 for round in 1 2; do
-    say "replacing a fifth of the rows, round $round"
+    say "updating a fifth of the rows, round $round"
     for ((from = 0; from < rows; from += step)); do
         "$vicinal" update -c "$name" --set "round=$round" \
             --filter "id % 5 = 0 and id >= $from and id < $((from + step))" >/dev/null
     done
-    searches "a fifth replaced, round $round" 5
+    searches "a fifth updated, round $round" 5
 done
 say "deleting every second row"
 "$vicinal" delete -c "$name" --filter "id % 2 = 1" >/dev/null

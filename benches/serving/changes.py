@@ -7,6 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 import recalls
 from files import PLAIN
+from numpy.typing import NDArray
 from rows import Floats, Mask
 from server import Report
 
@@ -14,6 +15,8 @@ WINDOW_SECONDS = 10
 BATCHES_PER_SECOND = 10
 # The queries whose recall is judged, in turn. One follows each batch.
 JUDGED = 200
+# Prices are below PRICES, and a filter lets those below CHEAP pass.
+PRICES, CHEAP = 100, 50
 
 
 @dataclass(frozen=True)
@@ -26,7 +29,7 @@ class Batch:
 
 @dataclass(frozen=True)
 class Probe:
-    """An answer, and the vectors that were stored when it was given. Both number the vectors."""
+    """An answer, and the vectors that it could have when it was given. Both number the vectors."""
 
     query: int
     found: list[int]
@@ -43,6 +46,7 @@ class Changes:
         self.vector_of = {id: id for id in self.ids}
         self.stored = np.arange(len(vectors)) < options.rows
         self.spare = deque(range(options.rows, len(vectors)))
+        self.prices = first_prices(len(vectors))
 
     def leave(self, id: int) -> None:
         self.spare.append(self.vector_of.pop(id))
@@ -68,8 +72,20 @@ class Changes:
         written = {self.ids[place]: self.enter(self.ids[place]) for place in places}
         return Batch(written, before[replaced:])
 
+    def new_prices(self) -> dict[int, int]:
+        """Returns a price for some ids. No row has another vector than its first."""
+        count = self.options.replaced // BATCHES_PER_SECOND
+        ids = self.random.choice(self.options.rows, count, replace=False)
+        self.prices[ids] = self.random.integers(PRICES, size=count)
+        return dict(zip(ids.tolist(), self.prices[ids].tolist(), strict=True))
+
     def probe(self, query: int, ids: list[int]) -> Probe:
-        return Probe(query, [self.vector_of[id] for id in ids], self.stored.copy())
+        passing = self.stored & (self.prices < (CHEAP if self.options.filtered else PRICES))
+        return Probe(query, [self.vector_of[id] for id in ids], passing)
+
+
+def first_prices(rows: int) -> NDArray[np.int64]:
+    return np.arange(rows) * 37 % PRICES
 
 
 def all_keys(queries: Floats, vectors: Floats, metric: str) -> Floats:

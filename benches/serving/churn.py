@@ -12,14 +12,18 @@ from statistics import mean, median
 from typing import Any
 
 import numpy as np
+import pyarrow as pa
+import pyarrow.parquet as pq
 import recalls
 from changes import (
     BATCHES_PER_SECOND,
+    CHEAP,
     JUDGED,
     WINDOW_SECONDS,
     Changes,
     Probe,
     all_keys,
+    first_prices,
     recall,
 )
 from files import METRICS, PLAIN, Files
@@ -37,6 +41,7 @@ class Writer:
         self.address, self.changes = server.http_address, Changes(vectors, options)
         self.queries = np.load(server.files.folder / "queries.npy")[:JUDGED]
         self.probed = 0
+        self.filter = f"price < {CHEAP}" if options.filtered else ""
 
     def call(self, verb: str, body: dict[str, Any]) -> Any:
         connection = http.client.HTTPConnection(self.address)
@@ -50,6 +55,10 @@ class Writer:
         return found
 
     def change(self) -> None:
+        if self.changes.options.prices:
+            prices = self.changes.new_prices().items()
+            self.call("update", {"rows": [{"id": id, "price": price} for id, price in prices]})
+            return
         batch = self.changes.batch()
         rows = [{"id": id, "vector": spelled(vector)} for id, vector in batch.written.items()]
         self.call("upsert", {"rows": rows})
@@ -59,7 +68,7 @@ class Writer:
     def probe(self) -> Probe:
         query, self.probed = self.probed % JUDGED, self.probed + 1
         body = {"vector": spelled(self.queries[query]), "k": PLAIN.k, "min_recall": 0.95}
-        hits = self.call("search", body)["hits"]
+        hits = self.call("search", body | ({"filter": self.filter} if self.filter else {}))["hits"]
         return self.changes.probe(query, [int(hit["id"]) for hit in hits])
 
     def window(self, changes: bool) -> tuple[list[Probe], float]:
@@ -95,9 +104,8 @@ class Run:
         self.keys = all_keys(self.writer.queries, vectors, server.files.metric)
 
     def search(self, seconds: float, use: str = "queries") -> Report:
-        return self.server.whole(
-            PLAIN, self.server.attempt(PLAIN, seconds, use, None, "--clients", "4")
-        )
+        words = ["--clients", "4", *(["--filter", self.writer.filter] * self.options.filtered)]
+        return self.server.whole(PLAIN, self.server.attempt(PLAIN, seconds, use, None, *words))
 
     def window(self, changes: bool) -> Report:
         with ThreadPoolExecutor(1) as beside:
@@ -173,7 +181,15 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=600, help="of changes")
     parser.add_argument("--warm", type=float, default=60, help="seconds of other queries first")
     parser.add_argument("--qdrant", action="store_true", help="also measure Qdrant's engine")
+    parser.add_argument(
+        "--prices", action="store_true", help="update a price in place of all other changes"
+    )
+    parser.add_argument("--filtered", action="store_true", help="search for half of the prices")
     options = parser.parse_args()
+    if options.prices:
+        options.others = 0
+    if (options.filtered and not options.prices) or (options.prices and options.qdrant):
+        parser.error("--filtered needs --prices, which does not go with --qdrant")
     files = Files(options.folder.resolve() / options.set)
     say(f"making the files of {options.set}")
     files.make_vectors()
@@ -181,15 +197,18 @@ def main() -> None:
     if options.rows > len(vectors) - options.replaced:
         raise SystemExit(f"{options.set} has {len(vectors):,} rows, and some must be spare")
     np.save(files.folder / "churn.npy", vectors[: options.rows])
+    words: list[object] = ["import", "-c", "rows", "--metric", files.metric]
+    if options.prices:
+        prices = pa.table({"price": first_prices(options.rows)})
+        pq.write_table(prices, files.folder / "churn.parquet")
+        words += ["--columns", files.folder / "churn.parquet"]
     programs = [options.program, *filter(None, [os.environ.get("OLD")])]
     rates = dict[str, list[float]]()
     for name, program in zip(["Vicinal", "the baseline"], programs, strict=False):
         server = Server(program, options.program, files, "churn")
         try:
             say(f"loading {options.rows:,} rows into {program}")
-            server.load(
-                ["import", "-c", "rows", "--metric", files.metric, files.folder / "churn.npy"]
-            )
+            server.load([*words, files.folder / "churn.npy"])
             rates[name] = Run(server, vectors, options).measure()
         finally:
             server.close()

@@ -77,16 +77,24 @@ class Server:
         """Returns the seconds until all rows are indexed, and the CPU seconds until it is idle."""
         began = time.monotonic()
         self.run(self.program, *words, "--wait-indexed")
-        seconds = time.monotonic() - began
+        return time.monotonic() - began, self.cpu_seconds_when_idle()
+
+    def cpu_seconds_when_idle(self) -> float:
         cpu_us, quiet = self.cpu_us(), 0
         while quiet < QUIET_SECONDS:
             time.sleep(1)
             cpu_us, before = self.cpu_us(), cpu_us
             quiet = quiet + 1 if cpu_us - before < 100_000 else 0
-        return seconds, cpu_us / 1e6
+        return cpu_us / 1e6
 
     def cpu_us(self) -> int:
         return int(self.run(self.program, "stats")["cpu_us"])
+
+    def metric(self, name: str) -> float:
+        """Returns 0 if the program has none of that name."""
+        with urllib.request.urlopen(f"http://{self.http_address}/metrics") as page:
+            lines = [line.split() for line in page.read().decode().splitlines()]
+        return sum(float(line[1]) for line in lines if line[:1] == [name])
 
     def megabytes(self, field: str) -> float:
         """Returns a field of the process's status."""
