@@ -143,7 +143,8 @@ async def update_where(
         request: Message = {"filter": passing, "columns": columns}
         if in_parts:
             request |= {"in_parts": True, "cursor": done.cursor}
-        return await remote.call("Rows/Update", request)
+        part: Message = await remote.call("Rows/Update", request)
+        return part
 
     with Meter(progress if in_parts else False, self.name, "rows") as meter:
         while True:
