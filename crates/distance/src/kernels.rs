@@ -17,6 +17,7 @@ use zerocopy::IntoBytes;
 
 pub use bits::{Levels, RECORDS_AT_ONCE};
 pub use codes::Facts;
+pub use order::{SORTED_LEN, SOUGHT_MAX, Sought};
 pub use signs::{Estimate, Way};
 pub use sums::{SUMS_AT_ONCE, WINDOW_SUMS};
 
@@ -118,6 +119,8 @@ pub struct Kernels {
     pub(crate) way: unsafe fn(&[f32], &[f32], &mut [u8]) -> Way,
     pub(crate) estimates: Estimates,
     pub(crate) insert_sorted: unsafe fn(&mut [u64], u64) -> usize,
+    pub(crate) least_from: unsafe fn(&[u64], u64) -> u64,
+    pub(crate) find_sorted: order::FindSorted,
     pub(crate) at_most: unsafe fn(&[f32], f32, &mut [u64]),
     pub(crate) add_products: sums::AddProducts,
     pub(crate) clear_below: unsafe fn(&mut [[f64; SUMS_AT_ONCE]], f64) -> usize,

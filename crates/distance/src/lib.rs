@@ -43,7 +43,8 @@ pub use kernels::packed::{
     PACKED_SPARE_BYTES, PACKED_TERMS_BYTES, PackedBits, PackedCodes, PackedQuery, PackedView,
 };
 pub use kernels::{
-    Estimate, Facts, Isa, Kernels, Levels, RECORDS_AT_ONCE, SUMS_AT_ONCE, WINDOW_SUMS, Way,
+    Estimate, Facts, Isa, Kernels, Levels, RECORDS_AT_ONCE, SORTED_LEN, SOUGHT_MAX, SUMS_AT_ONCE,
+    Sought, WINDOW_SUMS, Way,
 };
 pub use max_sim::{MaxSim, VectorList};
 pub use prefetch::{prefetch, prefetch_each, prefetch_far, prefetch_pages};

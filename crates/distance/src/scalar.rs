@@ -47,6 +47,8 @@ pub(crate) static KERNELS: Kernels = Kernels {
     way: signs::way,
     estimates: signs::estimates,
     insert_sorted: order::insert_sorted,
+    least_from: order::least_from,
+    find_sorted: order::find_sorted,
     at_most: order::at_most,
     add_products: sums::add_products,
     clear_below: sums::clear_below,

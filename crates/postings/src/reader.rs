@@ -1,6 +1,7 @@
 //! Reads a list forwards, and unpacks only the blocks that are asked for.
 
 use crate::format::{BLOCK_ROWS, Block, END, List, read_positions};
+use vicinal_distance::{SOUGHT_MAX, Sought, kernels};
 use vicinal_types::Bitmap;
 
 /// More values of a block are unpacked faster all at once.
@@ -112,8 +113,8 @@ impl<'a> Reader<'a> {
         self.list.prefetch_positions(self.number);
     }
 
-    /// Looks for up to 128 ascending rows, and returns how many it has. The searches take no branch on
-    /// that, so they overlap. `notice` gets the rows that it has, as soon as their block is read.
+    /// Looks for up to 128 ascending rows, and returns how many it has.
+    /// `notice` gets the rows that it has, as soon as their block is read.
     #[inline(never)]
     pub(crate) fn probe(
         &mut self,
@@ -124,22 +125,18 @@ impl<'a> Reader<'a> {
         let mut blocks = [0; BLOCK_ROWS];
         self.prefetch_blocks(rows, &mut blocks);
         let mut blocks = blocks.iter();
-        let (mut place, mut count, mut places) = (0, 0, [0_u8; BLOCK_ROWS]);
+        let (mut place, mut count, mut places) = (0, 0, [0_u8; SOUGHT_MAX]);
+        let kernels = kernels();
         while let Some(&first) = rows.get(place) {
             if first >= self.end {
                 self.number = *blocks.next().expect("no more blocks than rows") as usize;
                 self.unpack(first);
             }
-            let mut had = 0_u64;
             let (start, before) = (place, count);
-            for (bit, row) in
-                rows[start..].iter().take(64).take_while(|row| **row < self.end).enumerate()
-            {
-                let at = self.place_of(*row);
-                places[bit] = at.to_le_bytes()[0];
-                had |= u64::from(self.rows[at] == *row) << bit;
-                place = start + bit + 1;
-            }
+            let Sought { count: sought, found: mut had } =
+                kernels.find_sorted(&self.rows, &rows[start..], &mut places);
+            assert!(sought > 0, "the block reaches as far as its list says");
+            place += sought;
             if had == 0 {
                 continue;
             }

@@ -58,6 +58,8 @@ pub(super) const TABLE: Kernels = Kernels {
     way: signs::way,
     estimates: signs::estimates,
     insert_sorted: order::insert_sorted,
+    least_from: order::least_from,
+    find_sorted: order::find_sorted,
     at_most: order::at_most,
     add_products: sums::add_products,
     clear_below: sums::clear_below,

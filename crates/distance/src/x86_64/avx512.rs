@@ -1,10 +1,9 @@
 //! Kernels for x86-64 with AVX-512 F, BW, DQ, VL, VNNI and VPOPCNTDQ.
 //!
 //! Plainly: sum += (a[i] - b[i])², or sum += a[i] · b[i]. Tricks: (1) sixteen
-//! floats or 32 bytes at a time, (2) fused multiply-add for floats, VNNI's
-//! multiply-pairs-and-add for integers widened to 16 bits, (3) four sums at
-//! once, because an addition takes four cycles, (4) the tail is loaded under a
-//! mask whose zeros add nothing.
+//! floats at a time, (2) fused multiply-add, (3) four sums at once, because an
+//! addition takes four cycles, (4) the tail is loaded under a mask whose zeros
+//! add nothing. Integers are in [`bytes`].
 //!
 //! Each kernel enables only the features that it may use, so that older CPUs share it: see [`bw`]
 //! and [`vnni`]. Another table adds the bfloat16 product: see [`brains`].
@@ -12,6 +11,7 @@
 mod bits;
 pub(crate) mod brains;
 pub(crate) mod bw;
+mod bytes;
 mod codes;
 mod fastscan;
 mod halves;
@@ -40,10 +40,10 @@ const TABLE: Kernels = Kernels {
     // Widening eight at a time is as fast, see `halves`.
     cosine_f16: super::avx2::TABLE.cosine_f16,
     cosine_bf16: super::avx2::TABLE.cosine_bf16,
-    l2_i8: kernel!(l2_i8, Some(&tiles::L2_I8)),
-    dot_i8: kernel!(dot_i8, Some(&tiles::DOT_I8)),
-    l2_u8: kernel!(l2_u8, Some(&tiles::L2_U8)),
-    dot_u8: kernel!(dot_u8, Some(&tiles::DOT_U8)),
+    l2_i8: Kernel { tiles: Some(&tiles::L2_I8), ..bytes::L2_I8 },
+    dot_i8: Kernel { tiles: Some(&tiles::DOT_I8), ..bytes::DOT_I8 },
+    l2_u8: Kernel { tiles: Some(&tiles::L2_U8), ..bytes::L2_U8 },
+    dot_u8: Kernel { tiles: Some(&tiles::DOT_U8), ..bytes::DOT_U8 },
     hamming: kernel!(
         "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq",
         hamming,
@@ -72,6 +72,8 @@ const TABLE: Kernels = Kernels {
     way: signs::way,
     estimates: signs::estimates,
     insert_sorted: order::insert_sorted,
+    least_from: order::least_from,
+    find_sorted: super::avx2::TABLE.find_sorted,
     at_most: order::at_most,
     add_products: super::avx2::TABLE.add_products,
     clear_below: super::avx2::TABLE.clear_below,
@@ -154,44 +156,10 @@ fn floats<const BYTES: usize>(
     ))
 }
 
-/// Sums `step` over blocks of 32 bytes widened to 16 bits.
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn integers(
-    a: &[u8],
-    b: &[u8],
-    widen: impl Fn(__m256i) -> __m512i,
-    step: impl Fn(__m512i, __m512i, __m512i) -> __m512i,
-) -> i32 {
-    let ((a, a_tail), (b, b_tail)) = (a.as_chunks::<32>(), b.as_chunks::<32>());
-    let ((a_pairs, a_rest), (b_pairs, b_rest)) = (a.as_chunks::<2>(), b.as_chunks::<2>());
-    // SAFETY: the block holds 32 bytes; this load needs no alignment.
-    let load = |block: &[u8; 32]| widen(unsafe { _mm256_loadu_si256(block.as_ptr().cast()) });
-    let mut sums = [_mm512_setzero_si512(); 2];
-    for (a, b) in a_pairs.iter().zip(b_pairs) {
-        for lane in 0..2 {
-            sums[lane] = step(sums[lane], load(&a[lane]), load(&b[lane]));
-        }
-    }
-    for (a, b) in a_rest.iter().zip(b_rest) {
-        sums[0] = step(sums[0], load(a), load(b));
-    }
-    if !a_tail.is_empty() {
-        #[expect(clippy::cast_possible_truncation, reason = "a tail has fewer than 32 bytes")]
-        let mask = first(a_tail.len()) as __mmask32;
-        // SAFETY: the mask lets through only the bytes of the tails.
-        let a = widen(unsafe { _mm256_maskz_loadu_epi8(mask, a_tail.as_ptr().cast()) });
-        // SAFETY: as above; the tails are equally long.
-        let b = widen(unsafe { _mm256_maskz_loadu_epi8(mask, b_tail.as_ptr().cast()) });
-        sums[1] = step(sums[1], a, b);
-    }
-    _mm512_reduce_add_epi32(_mm512_add_epi32(sums[0], sums[1]))
-}
-
 /// # Safety
 /// `at` must point to a readable float for every set bit of the mask.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 unsafe fn load_f32(at: *const u8, mask: __mmask16) -> __m512 {
     // SAFETY: guaranteed by the caller; this load needs no alignment.
     unsafe { _mm512_maskz_loadu_ps(mask, at.cast()) }
@@ -200,7 +168,7 @@ unsafe fn load_f32(at: *const u8, mask: __mmask16) -> __m512 {
 /// # Safety
 /// `at` must point to a readable half for every set bit of the mask.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 unsafe fn load_f16(at: *const u8, mask: __mmask16) -> __m512 {
     // SAFETY: guaranteed by the caller; this load needs no alignment.
     _mm512_cvtph_ps(unsafe { _mm256_maskz_loadu_epi16(mask, at.cast()) })
@@ -211,7 +179,7 @@ unsafe fn load_f16(at: *const u8, mask: __mmask16) -> __m512 {
 /// # Safety
 /// `at` must point to a readable bfloat16 for every set bit of the mask.
 #[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 unsafe fn load_bf16(at: *const u8, mask: __mmask16) -> __m512 {
     // SAFETY: guaranteed by the caller; this load needs no alignment.
     let halves = unsafe { _mm256_maskz_loadu_epi16(mask, at.cast()) };
@@ -223,13 +191,6 @@ unsafe fn load_bf16(at: *const u8, mask: __mmask16) -> __m512 {
 fn l2_step(sum: __m512, a: __m512, b: __m512) -> __m512 {
     let difference = _mm512_sub_ps(a, b);
     _mm512_fmadd_ps(difference, difference, sum)
-}
-
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn l2_step_integer(sum: __m512i, a: __m512i, b: __m512i) -> __m512i {
-    let difference = _mm512_sub_epi16(a, b);
-    _mm512_dpwssd_epi32(sum, difference, difference)
 }
 
 /// A float kernel: `floats` with its load and step.
@@ -249,46 +210,6 @@ float_kernel!(l2_f32, 64, load_f32, |sum, a, b| l2_step(sum, a, b));
 float_kernel!(dot_f32, 64, load_f32, |sum, a, b| _mm512_fmadd_ps(a, b, sum));
 float_kernel!(l2_bf16, 32, load_bf16, |sum, a, b| l2_step(sum, a, b));
 float_kernel!(dot_bf16, 32, load_bf16, |sum, a, b| _mm512_fmadd_ps(a, b, sum));
-
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn l2_i8(a: &[u8], b: &[u8]) -> f32 {
-    let widen = |bytes| _mm512_cvtepi8_epi16(bytes);
-    integers(a, b, widen, |sum, a, b| l2_step_integer(sum, a, b)) as f32
-}
-
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn dot_i8(a: &[u8], b: &[u8]) -> f32 {
-    dot_i8_sum(a, b) as f32
-}
-
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn dot_i8_sum(a: &[u8], b: &[u8]) -> i32 {
-    let widen = |bytes| _mm512_cvtepi8_epi16(bytes);
-    integers(a, b, widen, |sum, a, b| _mm512_dpwssd_epi32(sum, a, b))
-}
-
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn l2_u8(a: &[u8], b: &[u8]) -> f32 {
-    let widen = |bytes| _mm512_cvtepu8_epi16(bytes);
-    integers(a, b, widen, |sum, a, b| l2_step_integer(sum, a, b)) as f32
-}
-
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn dot_u8(a: &[u8], b: &[u8]) -> f32 {
-    dot_u8_sum(a, b) as f32
-}
-
-#[inline]
-#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni")]
-fn dot_u8_sum(a: &[u8], b: &[u8]) -> i32 {
-    let widen = |bytes| _mm512_cvtepu8_epi16(bytes);
-    integers(a, b, widen, |sum, a, b| _mm512_dpwssd_epi32(sum, a, b))
-}
 
 /// 64 bytes at a time through the vector population count.
 #[inline]

@@ -1,4 +1,4 @@
-//! Many-to-many keys equal the keys of the individual pairs.
+//! The keys of several rows, and many-to-many keys, equal the keys of the individual pairs.
 
 use super::*;
 use proptest::collection::vec;
@@ -27,10 +27,17 @@ fn check(comparer: &Comparer, queries: &[u8], rows: &[u8], is_same: impl Fn(f32,
     let (query_count, row_count) = (queries.len() / row_bytes, rows.len() / row_bytes);
     let mut found = vec![f32::NAN; query_count * row_count];
     comparer.keys_many(queries, rows, &mut found);
+    let mut in_turn = vec![f32::NAN; row_count];
+    let mut backwards = in_turn.clone();
+    let listed = Vec::from_iter((0..u32::try_from(row_count).expect("few")).rev());
     for (q, query) in queries.chunks(row_bytes).enumerate() {
+        comparer.keys(query, rows, &mut in_turn);
+        comparer.keys_at(query, rows, &listed, &mut backwards);
         for (r, row) in rows.chunks(row_bytes).enumerate() {
-            let (found, key) = (found[q * row_count + r], comparer.key(query, row));
-            assert!(is_same(found, key), "{comparer:?}: {found} is not {key} at {q}, {r}");
+            let key = comparer.key(query, row);
+            for found in [found[q * row_count + r], in_turn[r], backwards[row_count - 1 - r]] {
+                assert!(is_same(found, key), "{comparer:?}: {found} is not {key} at {q}, {r}");
+            }
         }
     }
 }

@@ -108,6 +108,36 @@ proptest! {
             prop_assert_eq!(&found, &expected);
         }
     }
+
+    #[test]
+    fn numbers_are_found_among_sorted_ones(
+        mut sorted in vec(prop_oneof![9 => 0_u32..300, 1 => any::<u32>()], 128),
+        padded in 0_usize..=128,
+        wanted in vec(prop_oneof![60 => 0_u32..300, 1 => any::<u32>(), 1 => Just(u32::MAX)], 0..80),
+    ) {
+        sorted.sort_unstable();
+        sorted[padded..].fill(u32::MAX);
+        let within = wanted.iter().take(64).take_while(|number| **number <= sorted[127]);
+        let expected = Vec::from_iter(within.map(|number| sorted.iter().position(|of| of == number)));
+        for kernels in available() {
+            let mut places = [0; 64];
+            let sought = kernels.find_sorted(sorted.first_chunk().expect("128"), &wanted, &mut places);
+            let place = |at: usize| (sought.found >> at & 1 == 1).then_some(usize::from(places[at]));
+            prop_assert_eq!(&Vec::from_iter((0..sought.count).map(place)), &expected);
+            prop_assert_eq!(sought.found.unbounded_shr(expected.len().try_into().expect("few")), 0);
+        }
+    }
+
+    #[test]
+    fn the_least_number_from_a_floor_on_is_found(
+        numbers in vec(prop_oneof![any::<u64>(), 0_u64..4, Just(u64::MAX)], 0..100),
+        floor in prop_oneof![any::<u64>(), 0_u64..4, Just(u64::MAX)],
+    ) {
+        let expected = numbers.iter().copied().filter(|number| *number >= floor).min();
+        for kernels in available() {
+            prop_assert_eq!(kernels.least_from(&numbers, floor), expected.unwrap_or(u64::MAX));
+        }
+    }
 }
 
 #[test]

@@ -59,3 +59,21 @@ pub(crate) fn at_most(keys: &[f32], bound: f32, words: &mut [u64]) {
     }
     crate::scalar::order::at_most(rest, bound, last);
 }
+
+/// Thirty-two numbers at a time, under masks. So the lengths up to that take the same branches.
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
+pub(crate) fn least_from(numbers: &[u64], floor: u64) -> u64 {
+    let floors = _mm512_set1_epi64(floor.cast_signed());
+    let mut least = [_mm512_set1_epi64(-1); 2];
+    for some in numbers.chunks(32) {
+        let there = (u32::MAX >> (32 - some.len())).to_le_bytes();
+        for (at, there) in there.into_iter().enumerate() {
+            let eight = some.as_ptr().wrapping_add(8 * at);
+            // SAFETY: the mask lets through only numbers of the slice.
+            let eight = unsafe { _mm512_maskz_loadu_epi64(there, eight.cast()) };
+            let counts = _mm512_mask_cmpge_epu64_mask(there, eight, floors);
+            least[at % 2] = _mm512_mask_min_epu64(least[at % 2], counts, least[at % 2], eight);
+        }
+    }
+    _mm512_reduce_min_epu64(_mm512_min_epu64(least[0], least[1]))
+}

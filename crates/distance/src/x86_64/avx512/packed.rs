@@ -40,7 +40,7 @@ fn products<const BITS: usize>(levels: [&[u8]; 4], values: &[u8]) -> __m128i {
 /// The sum of the lanes of each register.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
-fn totals([a, b, c, d]: [__m512i; 4]) -> __m128i {
+pub(super) fn totals([a, b, c, d]: [__m512i; 4]) -> __m128i {
     let pairs = |a, b| _mm512_add_epi32(_mm512_unpacklo_epi32(a, b), _mm512_unpackhi_epi32(a, b));
     let (ab, cd) = (pairs(a, b), pairs(c, d));
     let sum = _mm512_add_epi32(_mm512_unpacklo_epi64(ab, cd), _mm512_unpackhi_epi64(ab, cd));
