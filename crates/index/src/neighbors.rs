@@ -120,6 +120,12 @@ impl Ranked {
         self.0 as u32
     }
 
+    /// The same key with another id.
+    #[inline]
+    pub(crate) fn with_id(self, id: u32) -> Self {
+        Self(self.0 >> 32 << 32 | u64::from(id))
+    }
+
     pub(crate) fn neighbor(self) -> Neighbor {
         Neighbor { row: self.id(), key: self.key() }
     }

@@ -1,12 +1,11 @@
 //! A set of row offsets as bits: allowed rows, deleted rows.
 
+mod counts;
+
 use std::ops::Range;
 
 /// Words that are passed over at once if they have no row.
 const RUN_WORDS: usize = 8;
-
-/// The words that tell how a large set is packed.
-const SAMPLE_WORDS: usize = 1_024;
 
 /// How densely the rows of a set are packed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -130,15 +129,12 @@ impl Bitmap {
     /// How many bits of some words are set.
     #[inline]
     pub fn count_in(words: &[u64]) -> usize {
-        // The sum cannot overflow, and a check would keep the loop from being vectorised.
-        words.iter().fold(0, |count, word| count.wrapping_add(word.count_ones() as usize))
+        counts::all(words)
     }
 
     /// How many rows are in the set, unless they are more than `most`.
     pub fn count_up_to(&self, most: usize) -> Option<usize> {
-        Self::runs(&self.words).try_fold(0, |count, (_, run)| {
-            Some(count + Self::count_in(run)).filter(|count| *count <= most)
-        })
+        counts::up_to(&self.words, most)
     }
 
     /// Short runs of words that together hold all rows, each with the position of its first word.
@@ -153,28 +149,7 @@ impl Bitmap {
 
     /// How densely its rows are packed. The count is exact. Among many rows the rest is from a sample.
     pub fn density(&self) -> Density {
-        let add = |mut all: Density, word: &u64| {
-            let count = word.count_ones();
-            let is_dense = u64::from(count >= Density::DENSE);
-            all.count += u64::from(count);
-            all.blocks += is_dense;
-            all.alone += u64::from(count) * (1 - is_dense);
-            all
-        };
-        let step = self.words.len().div_ceil(SAMPLE_WORDS).max(1);
-        let few = if step == 1 { u64::MAX } else { (SAMPLE_WORDS / RUN_WORDS) as u64 };
-        let add_run = |all, (_, run): (usize, &[u64])| {
-            Some(run.iter().fold(all, add)).filter(|all| all.count <= few)
-        };
-        if let Some(exact) = Self::runs(&self.words).try_fold(Density::default(), add_run) {
-            return exact;
-        }
-        let sample = self.words.iter().step_by(step).fold(Density::default(), add);
-        let is_sparse = sample.count < few;
-        let count = is_sparse.then(|| self.count_up_to(usize::MAX)).flatten();
-        let count = count.unwrap_or_else(|| self.count()) as u64;
-        let dense = (count * (sample.count - sample.alone)).checked_div(sample.count).unwrap_or(0);
-        Density { count, blocks: (sample.blocks * step as u64).min(dense), alone: count - dense }
+        counts::density(&self.words)
     }
 
     /// Whether `row` is in the set.
@@ -255,8 +230,7 @@ impl Bitmap {
     /// How many of its rows another set of the same length lacks.
     pub fn count_outside(&self, other: &Self) -> usize {
         assert_eq!(other.len, self.len, "sets of different lengths");
-        let outside = self.words.iter().zip(&other.words).map(|(word, other)| word & !other);
-        outside.fold(0, |count, word| count.wrapping_add(word.count_ones() as usize))
+        counts::outside(&self.words, &other.words)
     }
 
     /// The rows that are not in the set.

@@ -3,8 +3,8 @@
 use super::blocks::{BlockMut, Factors, LANES};
 use super::coded::Codec;
 use super::floats;
-use super::product::dot;
 use crate::Vectors;
+use vicinal_distance::kernels;
 use vicinal_types::Metric;
 
 /// Codes rows of one source.
@@ -96,6 +96,10 @@ impl<'a> Encoder<'a> {
         let pair = Pair { residual: &self.rotated, decoded: &self.decoded };
         block.set_factors(lane, pair.factors(kind.metric(), &self.shift, of_center));
     }
+}
+
+fn dot(a: &[f32], b: &[f32]) -> f32 {
+    kernels().dot_f32(a, b)
 }
 
 /// The vector at unit length, or zeros.

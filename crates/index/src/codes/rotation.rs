@@ -8,6 +8,7 @@
 //! (RaBitQ, Gao and Long, 2024, with the Kac walk in place of a random matrix).
 
 use crate::random::mix;
+use multiversion::multiversion;
 use vicinal_distance::kernels;
 
 /// Dimensions of rotated vectors are a multiple of this.
@@ -62,15 +63,21 @@ impl Rotation {
     /// Rotates `values`, in place: the vector at its beginning, then zeros.
     pub(crate) fn rotate(&self, values: &mut [f32]) {
         assert_eq!(values.len(), self.rotated_dim, "a rotated vector has its padding");
-        for (round, factors) in self.factors.chunks_exact(self.rotated_dim).enumerate() {
-            for (value, factor) in values.iter_mut().zip(factors) {
-                *value *= factor;
-            }
-            let part = part(self.rotated_dim, round);
-            kernels().rotate_fht(&mut values[part.clone()]);
-            if part.len() < self.rotated_dim {
-                mix_halves(values);
-            }
+        rotate(&self.factors, values);
+    }
+}
+
+#[multiversion(targets("x86_64+avx2"))]
+fn rotate(factors: &[f32], values: &mut [f32]) {
+    let rotated_dim = values.len();
+    for (round, factors) in factors.chunks_exact(rotated_dim).enumerate() {
+        for (value, factor) in values.iter_mut().zip(factors) {
+            *value *= factor;
+        }
+        let part = part(rotated_dim, round);
+        kernels().rotate_fht(&mut values[part.clone()]);
+        if part.len() < rotated_dim {
+            mix_halves(values);
         }
     }
 }
@@ -84,6 +91,7 @@ fn part(rotated_dim: usize, round: usize) -> std::ops::Range<usize> {
 
 /// Turns every pair of values half the length apart by 45 degrees, and makes them longer by
 /// the square root of 2.
+#[inline(always)]
 fn mix_halves(values: &mut [f32]) {
     let (low, high) = values.split_at_mut(values.len() / 2);
     for (low, high) in low.iter_mut().zip(high) {

@@ -22,11 +22,13 @@ mod encode;
 mod extension;
 mod format;
 mod former;
+mod frontier;
 mod growing;
 mod guided;
 mod hubs;
 mod islands;
 mod landmarks;
+mod lanes;
 mod links;
 mod lists;
 mod mask;
@@ -351,15 +353,16 @@ impl Graph {
         let passes = allowed.is_some().then_some(&passes as &dyn Fn(u32) -> bool);
         let sift: Sift<'_> = &|block, lanes| vertices.sift(block, lanes);
         let expanded_max = allowed.map_or(u64::MAX, |_| passing as u64 / ROWS_PER_VERTEX);
+        let share = passing as f32 / self.rows as f32;
         let reach = Reach {
             without,
             passes,
+            share,
             sift: Some(sift),
             sifted: vertices.sifted(),
             expanded_max,
             ..Reach::new(search.effort, search.k, cancel)
         };
-        let share = passing as f32 / self.rows as f32;
         let reach = match guide {
             Guide::Own => reach.among(passing, self.rows as usize),
             Guide::Walk(judge) => reach.judged(judge),

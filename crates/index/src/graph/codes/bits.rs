@@ -19,7 +19,7 @@ use crate::codes::rotation::{DIM_MULTIPLE, Rotation};
 use crate::graph::rows::{Rows, rows_ahead};
 use crate::words::{LINE_WORDS, Words};
 use rayon::prelude::*;
-use vicinal_distance::{Kernels, Levels, RECORDS_AT_ONCE, kernels, prefetch};
+use vicinal_distance::{Kernels, Levels, RECORDS_AT_ONCE, kernels, prefetch, prefetch_each};
 use vicinal_types::{Cancel, Metric, Stopped, VectorType};
 use zerocopy::IntoBytes;
 
@@ -241,11 +241,14 @@ impl BitCodes {
     /// Prefetches the records of some rows.
     #[inline]
     pub(crate) fn ask(&self, rows: &[u32]) {
-        if self.record_bytes() > LINE_BYTES {
-            rows.iter().for_each(|&row| prefetch(self.bytes(row)));
+        let (all, stride) = (self.words.bytes(), self.record_bytes());
+        if stride > LINE_BYTES {
+            prefetch_each(all, stride, rows);
         } else {
             // One line each: the loop over lines would take as long as the rest.
-            rows.iter().for_each(|&row| prefetch(&self.bytes(row)[..1]));
+            let firsts =
+                rows.iter().filter_map(|&row| all.get((row as usize).wrapping_mul(stride)));
+            firsts.for_each(|first| prefetch(std::slice::from_ref(first)));
         }
     }
 }

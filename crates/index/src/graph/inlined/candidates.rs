@@ -3,6 +3,7 @@
 use super::links::Links;
 use super::sketch::Sketch;
 use crate::neighbors::Ranked;
+use multiversion::multiversion;
 use parking_lot::Mutex;
 use rayon::prelude::*;
 use vicinal_distance::kernels;
@@ -26,6 +27,9 @@ const ROWS_PER_LOCK: usize = 64;
 
 /// Rows of a leaf compared with all others at once.
 const BLOCK_ROWS: usize = 64;
+
+/// The columns of [`rough_bound`].
+const COLUMNS: usize = 32;
 
 /// How many candidates a row takes from each leaf, and how many it keeps of all.
 #[derive(Clone, Copy)]
@@ -138,7 +142,7 @@ impl Leaf {
             keys.resize(block.len() * rows.len(), 0.0);
             sketch.keys_many(codes_of_block, codes, keys);
             for (&row, keys) in block.iter().zip(keys.chunks_exact_mut(rows.len())) {
-                keys.iter_mut().zip(&weights).for_each(|(key, weight)| *key *= weight);
+                weigh(keys, &weights);
                 nearest(row, rows, keys, count, near);
                 offer(row, near);
             }
@@ -146,9 +150,33 @@ impl Leaf {
     }
 }
 
+#[multiversion(targets("x86_64+avx2"))]
+pub(super) fn weigh(keys: &mut [f32], weights: &[f32]) {
+    keys.iter_mut().zip(weights).for_each(|(key, weight)| *key *= weight);
+}
+
+/// A key that more than `count` keys do not exceed, and not many more. The keys are dealt into columns, and it is
+/// one of their least.
+#[multiversion(targets("x86_64+avx2"))]
+fn rough_bound(keys: &[f32], count: usize) -> f32 {
+    let mut least = [f32::INFINITY; COLUMNS];
+    for keys in keys.as_chunks::<COLUMNS>().0 {
+        for (least, key) in least.iter_mut().zip(keys) {
+            *least = if *key < *least { *key } else { *least };
+        }
+    }
+    let mut bound = f32::INFINITY;
+    for key in least {
+        let not_above =
+            least.iter().fold(0_u32, |sum, other| sum.wrapping_add((*other <= key).into()));
+        bound = if not_above as usize > count && key < bound { key } else { bound };
+    }
+    bound
+}
+
 /// The `count` nearest of `rows` to `row`, sorted, without itself.
 pub(super) fn nearest(row: u32, rows: &[u32], keys: &[f32], count: usize, near: &mut Vec<Ranked>) {
-    let (kernels, mut threshold) = (kernels(), f32::INFINITY);
+    let (kernels, mut threshold) = (kernels(), rough_bound(keys, count));
     near.clear();
     near.resize(count, Ranked::FARTHEST);
     for (keys, rows) in keys.chunks(32).zip(rows.chunks(32)) {
@@ -168,4 +196,29 @@ pub(super) fn nearest(row: u32, rows: &[u32], keys: &[f32], count: usize, near: 
         }
     }
     near.truncate(near.partition_point(|found| *found < Ranked::FARTHEST));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn the_nearest_are_those_of_a_sort(
+            keys in vec(prop_oneof![-9.0_f32..9.0, Just(0.0), Just(f32::INFINITY)], 0..300),
+            own in 0_u32..40,
+            count in 1_usize..40,
+        ) {
+            let rows = Vec::from_iter((0..).take(keys.len()));
+            let others = rows.iter().zip(&keys).filter(|(row, _)| **row != own);
+            let mut expected = Vec::from_iter(others.map(|(row, key)| Ranked::new(*key, *row)));
+            expected.sort_unstable();
+            expected.truncate(count);
+            let mut found = Vec::new();
+            nearest(own, &rows, &keys, count, &mut found);
+            prop_assert_eq!(found, expected);
+        }
+    }
 }

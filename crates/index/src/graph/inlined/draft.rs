@@ -5,9 +5,11 @@
 
 use super::candidates::nearest;
 use super::landmarks::{self, SEEDS};
+use super::lanes::first_lanes;
 use super::links::{Links, Targets};
-use super::pool::Pool;
+use super::pool::{Keeping, Pool};
 use super::query::Query;
+use super::records::LANES;
 use super::sketch::Sketch;
 use super::visits::Visits;
 use crate::neighbors::Ranked;
@@ -55,6 +57,7 @@ impl<'a> Draft<'a> {
         let (kernels, unused) = (kernels(), Query::default());
         visits.begin(self.sketch.rows());
         pool.begin(effort, 0);
+        pool.keep(Keeping::All);
         keys.resize(self.landmarks.len(), 0.0);
         self.sketch.comparer().keys(self.sketch.row(place), &self.codes, keys);
         nearest(place, &self.landmarks, keys, SEEDS, seeds);
@@ -62,7 +65,8 @@ impl<'a> Draft<'a> {
             visits.offer(seed.id());
             pool.offer(kernels, seed.key(), seed.id());
         }
-        while let Some(found) = pool.take(&unused) {
+        while let Some(found) = pool.take(kernels, &unused, |_| true) {
+            pool.next().inspect(|next| prefetch(self.targets.of(next.id())));
             met.clear();
             visits.meet(self.targets.of(found.id()), u32::MAX, met);
             self.sketch.ask(met);
@@ -72,12 +76,10 @@ impl<'a> Draft<'a> {
             }
             keys.resize(met.len(), 0.0);
             self.sketch.keys_at(place, met, keys);
-            let bound = pool.bound();
-            for (&key, &vertex) in keys.iter().zip(&*met) {
-                if key < bound && pool.offer(kernels, key, vertex) {
-                    prefetch(self.targets.of(vertex));
-                }
+            for (vertices, keys) in met.chunks(LANES).zip(keys.chunks(LANES)) {
+                pool.add(vertices, keys, first_lanes(vertices.len()));
             }
+            pool.next().inspect(|next| prefetch(self.targets.of(next.id())));
         }
     }
 }

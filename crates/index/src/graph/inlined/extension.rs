@@ -203,7 +203,8 @@ impl Extension {
             }
             None => {
                 let passes = search.allowed.map(|_| &has_passing as &dyn Fn(u32) -> bool);
-                let reach = Reach { passes, ..reach };
+                let share = search.passing(*visible) as f32 / *visible as f32;
+                let reach = Reach { passes, share, ..reach };
                 self.walk_alone(base, query, *visible, reach, scratch, &mut work)
             }
         };

@@ -6,13 +6,16 @@
 //! saves going through all bits.
 
 use super::Graph;
+use super::lanes::{lanes, lanes_where};
 use super::records::LANES;
-use super::walk::{lanes, lanes_where};
 use crate::search::KnownRows;
 use vicinal_types::Bitmap;
 
 /// Rows are listed if at most one in this many is in the set.
 const LISTED_ONE_IN: usize = 8;
+
+/// The rows of more vertices do not stay in the cache beside the codes that a walk reads.
+const CACHED_VERTICES_MAX: usize = 1 << 15;
 
 /// How a walk knows which vertices may be results.
 #[derive(Clone, Copy)]
@@ -43,7 +46,8 @@ impl<'a> Passing<'a> {
     /// The large table that [`sift`](Self::sift) reads, if any.
     pub(super) fn sifted(&self) -> &'a [u32] {
         let is_read = self.allowed.is_some() && self.known.is_none();
-        self.graph.hot_order().filter(|_| is_read).map_or(&[], |order| order.get())
+        let order = self.graph.order.get();
+        if is_read && order.len() > CACHED_VERTICES_MAX { order } else { &[] }
     }
 
     /// Those of some lanes whose vertices may be results.

@@ -5,7 +5,7 @@
 //! Leaves are small enough to compare all pairs of their rows, which needs no random access. This
 //! is the partitioning of PiPNN (Rubel et al., 2026).
 
-use super::candidates::nearest;
+use super::candidates::{nearest, weigh};
 use super::sketch::Sketch;
 use crate::random::mix;
 use rayon::prelude::*;
@@ -100,7 +100,7 @@ fn nearest_leaders(
     let mut chosen = Vec::with_capacity(rows.len() * fanout);
     let (numbers, mut near): (Vec<u32>, _) = ((0..).take(count).collect(), Vec::new());
     for keys in keys.chunks_exact_mut(count) {
-        keys.iter_mut().zip(weights).for_each(|(key, weight)| *key *= weight);
+        weigh(keys, weights);
         nearest(u32::MAX, &numbers, keys, fanout, &mut near);
         chosen.extend(near.iter().map(|leader| leader.id()));
     }

@@ -4,6 +4,8 @@
 //! lists are sorted, and together they keep the nearest few. A walk ends when no kept candidate is
 //! open, or when it has run out of patience.
 //!
+//! Walks with a beam, and those of builds, may [keep](Keeping) all open candidates instead.
+//!
 //! Patience is counted in vertices expanded. Expansions before the last change to the answer count
 //! half. All expansions count more when the next candidate is far beyond the answer. So a query
 //! that finds its neighbours at once leaves more time for queries that are still improving.
@@ -20,6 +22,7 @@
 //! So a walk need not visit everything between the query and the results.
 
 use super::contrast::Gauge;
+use super::frontier::Frontier;
 use super::query::Query;
 use crate::neighbors::Ranked;
 use crate::rivals::{Own, Rivals, TIMES_MAX, multiplied};
@@ -56,6 +59,18 @@ const OTHERS_PER_CANDIDATE: usize = 4;
 /// A beam counts as an effort that is so much larger, where non-passing vertices are crossed.
 const EFFORT_OVER_BEAM: usize = 8;
 
+/// Which open candidates a pool keeps.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Keeping {
+    /// The nearest few, sorted. The recall of each named effort depends on that.
+    #[default]
+    Nearest,
+    /// All, in a [`Frontier`]. That is faster, and a beam that widens finds them again.
+    All,
+    /// The same, and a filter is asked about a candidate only when its turn comes.
+    AllUntested,
+}
+
 /// The lists, used again by the next search.
 #[derive(Debug, Default)]
 pub(super) struct Pool {
@@ -68,6 +83,9 @@ pub(super) struct Pool {
     /// From index `first` on, the unexpanded candidates, nearest first by estimate.
     open: Vec<Ranked>,
     first: usize,
+    /// It stands in for `open` where all are kept.
+    frontier: Frontier,
+    keeping: Keeping,
     /// The expanded candidates, nearest first by exact key.
     closed: Vec<Ranked>,
     /// Non-passing vertices to walk through, nearest first, and the number already taken.
@@ -99,6 +117,7 @@ impl Pool {
         self.open.clear();
         self.closed.clear();
         self.first = 0;
+        self.keeping = Keeping::Nearest;
         self.others.clear();
         self.others_taken = 0;
         self.links = 0;
@@ -107,16 +126,29 @@ impl Pool {
         self.multiply(1.0);
     }
 
-    /// Lets the walk go on until it has `wanted` results, and `beam` before its next candidate. Says
-    /// whether more candidates are kept now. Their number doubles, so that this is rare.
-    pub(super) fn widen(&mut self, beam: usize, wanted: usize) -> bool {
-        let before = self.width;
+    /// Chooses the candidates to keep, for the walk that has just begun.
+    pub(super) fn keep(&mut self, keeping: Keeping) {
+        self.frontier.clear();
+        self.keeping = keeping;
+    }
+
+    #[inline]
+    pub(super) fn keeps_untested(&self) -> bool {
+        self.keeping == Keeping::AllUntested
+    }
+
+    #[inline]
+    pub(super) fn keeps_all(&self) -> bool {
+        self.keeping != Keeping::Nearest
+    }
+
+    /// Lets the walk go on until it has `wanted` results, and `beam` before its next candidate.
+    pub(super) fn widen(&mut self, beam: usize, wanted: usize) {
         self.beam = beam.max(1);
         self.wanted = wanted;
         self.effort = beam + EFFORT_OVER_BEAM;
         self.width =
             (beam + beam / 2 + wanted / 2).max(wanted + EFFORT_OVER_BEAM).next_power_of_two();
-        self.width > before
     }
 
     pub(super) fn beam(&self) -> usize {
@@ -130,7 +162,7 @@ impl Pool {
 
     /// The results that are kept, nearest first.
     pub(super) fn results(&self) -> &[Ranked] {
-        &self.closed
+        &self.closed[..self.closed.len().min(self.width)]
     }
 
     /// Begins with the results of another walk, by their ascending keys.
@@ -204,6 +236,13 @@ impl Pool {
         self.width
     }
 
+    /// Makes some lanes of up to 32 vertices candidates, if it keeps all.
+    #[inline]
+    pub(super) fn add(&mut self, vertices: &[u32], keys: &[f32], wanted: u32) {
+        assert!(self.keeps_all(), "others are offered one by one");
+        self.frontier.add(vertices, keys, wanted);
+    }
+
     /// The key above which a vertex is no candidate.
     #[inline]
     pub(super) fn bound(&self) -> f32 {
@@ -213,12 +252,25 @@ impl Pool {
 
     #[inline]
     fn own_bound(&self) -> f32 {
+        if self.keeps_all() {
+            // A walk that has not filled its beam must be free to go farther out.
+            let is_filled = self.closed.len() > self.wanted.max(self.beam + self.beam / 4);
+            return self
+                .closed
+                .last()
+                .filter(|_| is_filled)
+                .map_or(f32::INFINITY, |last| last.key());
+        }
         if self.len() < self.width { f32::INFINITY } else { self.worst().key() }
     }
 
     /// Makes a vertex a candidate, unless enough nearer ones are there; says whether it did.
     #[inline]
     pub(super) fn offer(&mut self, kernels: &Kernels, key: f32, vertex: u32) -> bool {
+        if self.keeps_all() {
+            self.frontier.add(&[vertex], &[key], 1);
+            return true;
+        }
         let ranked = Ranked::new(key, vertex);
         let mut has_place = false;
         if self.len() >= self.width {
@@ -285,28 +337,43 @@ impl Pool {
         self.closed.get(self.effort / OTHERS_NEAR).is_none_or(|near| other < *near)
     }
 
-    /// Removes and returns the nearest open candidate.
+    /// Removes and returns the nearest open candidate. One that fails `passes` is one of the others.
     #[inline]
-    pub(super) fn take(&mut self, query: &Query) -> Option<Ranked> {
-        if let Some(other) = self.take_other(self.next()) {
-            return Some(other);
-        }
-        let next = self.next()?;
-        if self.rivals.as_ref().and_then(Rivals::end).is_some_and(|end| end < next) {
-            return None;
-        }
-        let is_over = match self.beam.checked_sub(1) {
-            Some(place) => {
-                self.closed.len() >= self.wanted
-                    && self.closed.get(place).is_some_and(|last| *last < next)
+    pub(super) fn take(
+        &mut self,
+        kernels: &Kernels,
+        query: &Query,
+        passes: impl Fn(u32) -> bool,
+    ) -> Option<Ranked> {
+        loop {
+            let next = self.next();
+            if let Some(other) = self.take_other(next) {
+                return Some(other);
             }
-            None => self.is_out_of_patience(next, query),
-        };
-        if is_over {
-            return None;
+            let next = next.filter(|next| !self.ends_before(*next, query))?;
+            if self.keeps_all() {
+                self.frontier.advance(kernels);
+            } else {
+                self.first += 1;
+            }
+            if passes(next.id()) {
+                return Some(next);
+            }
+            self.offer_other(kernels, next.key(), next.id());
         }
-        self.first += 1;
-        Some(next)
+    }
+
+    #[inline]
+    fn ends_before(&self, next: Ranked, query: &Query) -> bool {
+        let are_nearer = |count: usize| self.closed.get(count - 1).is_some_and(|last| *last < next);
+        if self.rivals.as_ref().and_then(Rivals::end).is_some_and(|end| end < next) {
+            true
+        } else if self.beam > 0 {
+            self.closed.len() >= self.wanted && are_nearer(self.beam)
+        } else {
+            self.keeps_all() && are_nearer(self.width.max(1))
+                || self.is_out_of_patience(next, query)
+        }
     }
 
     /// The farthest of the wanted results, once enough have been found.
@@ -337,13 +404,20 @@ impl Pool {
     /// The candidate that [`take`](Self::take) would give.
     #[inline]
     pub(super) fn next(&self) -> Option<Ranked> {
-        self.open.get(self.first).copied()
+        if self.keeps_all() { self.frontier.next() } else { self.open.get(self.first).copied() }
     }
 
-    /// Up to `count` nearest open candidates.
-    pub(super) fn nearest(&self, count: usize) -> &[Ranked] {
-        let open = &self.open[self.first..];
-        &open[..open.len().min(count)]
+    /// Up to `COUNT` nearest open candidates.
+    pub(super) fn nearest<const COUNT: usize>(
+        &self,
+        kernels: &Kernels,
+    ) -> impl Iterator<Item = Ranked> {
+        let nearest: [Ranked; COUNT] = if self.keeps_all() {
+            self.frontier.nearest(kernels)
+        } else {
+            std::array::from_fn(|at| *self.open.get(self.first + at).unwrap_or(&Ranked::FARTHEST))
+        };
+        nearest.into_iter().take_while(|candidate| *candidate < Ranked::FARTHEST)
     }
 
     /// Keeps the exact key of a vertex expanded.

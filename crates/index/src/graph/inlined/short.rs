@@ -11,6 +11,7 @@
 //! are far below the error of an estimate from signs.
 
 use half::bf16;
+use multiversion::multiversion;
 use vicinal_types::limits;
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
@@ -64,12 +65,18 @@ impl ShortLanes {
 
     #[inline]
     pub(super) fn widen(&self, out: &mut Lanes) {
-        for at in 0..LANES {
-            let factor = self.base.wrapping_add(u32::from(self.steps[at]) << LOST_BITS);
-            out.factors[at] = f32::from_bits(factor | self.ids[at] & 0xff);
-            out.adds[at] = f32::from_bits(u32::from(self.adds[at]) << 16);
-            out.ids[at] = self.ids[at] >> 8;
-        }
+        widen(self, out);
+    }
+}
+
+/// Its stores must be as wide as the loads of the estimates, or those would wait for them.
+#[multiversion(targets("x86_64+avx512f+avx512bw+avx512dq+avx512vl", "x86_64+avx2"))]
+fn widen(short: &ShortLanes, out: &mut Lanes) {
+    for at in 0..LANES {
+        let factor = short.base.wrapping_add(u32::from(short.steps[at]) << LOST_BITS);
+        out.factors[at] = f32::from_bits(factor | short.ids[at] & 0xff);
+        out.adds[at] = f32::from_bits(u32::from(short.adds[at]) << 16);
+        out.ids[at] = short.ids[at] >> 8;
     }
 }
 

@@ -14,6 +14,7 @@ use crate::codes::floats;
 use crate::hot::Hot;
 use crate::neighbors::Ranked;
 use crate::{IndexError, Vectors};
+use multiversion::multiversion;
 use rayon::prelude::*;
 use vicinal_distance::{Comparer, kernels, prefetch, prefetch_each};
 use vicinal_types::{Bitmap, ElementType, Metric};
@@ -66,9 +67,7 @@ impl Sketch {
             || vec![0.0; kind.dim()],
             |values, (codes, row)| {
                 floats::decode(kind.element(), vectors.row(row), values);
-                for ((code, value), shift) in codes.iter_mut().zip(values).zip(&shifts) {
-                    *code = code_of((*value - shift) * scale);
-                }
+                encode(values, &shifts, scale, codes);
             },
         );
         let comparer = Comparer::new(with_element(kind, ElementType::I8), kernels());
@@ -281,10 +280,15 @@ fn weight(square: f32, usual: f32) -> f32 {
     Some((square / usual + 0.05).sqrt().recip()).filter(|of| of.is_normal()).unwrap_or(1.0)
 }
 
-/// Rounds to the nearest signed byte; NaN becomes 0.
-#[expect(clippy::cast_possible_truncation, reason = "clamped before; a cast of NaN gives 0")]
-fn code_of(value: f32) -> u8 {
-    ((value.clamp(-127.0, 127.0) + 0.5_f32.copysign(value)) as i8).cast_unsigned()
+/// Shifts and scales some values, and rounds each to the nearest signed byte. NaN becomes 0.
+#[multiversion(targets("x86_64+avx2"))]
+fn encode(values: &[f32], shifts: &[f32], scale: f32, codes: &mut [u8]) {
+    // The sum with this number has the rounded value in its lowest bits. A cast would not be vectorised.
+    const ROUNDER: f32 = 12_582_912.0;
+    for ((code, value), shift) in codes.iter_mut().zip(values).zip(shifts) {
+        let value = ((value - shift) * scale).clamp(-127.0, 127.0);
+        *code = if value.is_nan() { 0 } else { (value + ROUNDER).to_le_bytes()[0] };
+    }
 }
 
 /// The shift subtracted from each dimension, and the common scale applied afterwards.

@@ -25,9 +25,11 @@ pub use vicinity::Vicinity;
 
 use super::code_scan::CodedScratch;
 use super::contrast::{Contrast, NEIGHBOR};
+use super::lanes::{first_lanes, lanes, lanes_where};
 use super::packed::Views;
-use super::pool::Pool;
+use super::pool::{Keeping, Pool};
 use super::query::Query;
+use super::records::LANES;
 use super::visits::Visits;
 use crate::Work;
 use crate::ivf::IvfScratch;
@@ -48,6 +50,12 @@ const ASKED: usize = 256;
 /// Expansions between two deadline checks.
 const EXPANDED_PER_CHECK: u64 = 64;
 
+/// From this share of passing vertices on, it is cheaper to test a candidate only when its turn comes.
+const UNTESTED_SHARE: f32 = 0.5;
+
+/// The share that passes around a query is that among so many of the nearest vertices as should hold this many.
+const PASSING_SAMPLE: f32 = 64.0;
+
 /// Scratch memory reused between searches.
 #[derive(Debug, Default)]
 pub(crate) struct GraphScratch {
@@ -59,8 +67,8 @@ pub(crate) struct GraphScratch {
     /// The vertices whose shared codes were read, and their estimates.
     met: Vec<u32>,
     estimates: Vec<f32>,
-    /// The pool has turned none of them down whose estimate is at most this.
-    kept_up_to: f32,
+    /// Room for selecting among the estimates.
+    selected: Vec<Ranked>,
     visits: Visits,
     /// Candidates by estimate.
     pool: Pool,
@@ -126,7 +134,9 @@ pub(super) struct Reach<'a> {
     pub(super) without: Option<u32>,
     /// Which vertices may be results; `None`: all.
     pub(super) passes: Option<&'a dyn Fn(u32) -> bool>,
-    /// The same for the lanes of a block, if that is faster than one by one.
+    /// About their share of all vertices, or 0 if that is not known.
+    pub(super) share: f32,
+    /// Like `passes` for the lanes of a block, if that is faster than one by one.
     pub(super) sift: Option<Sift<'a>>,
     /// What `sift` reads for each vertex, if that is too large for the caches. Otherwise empty.
     pub(super) sifted: &'a [u32],
@@ -155,6 +165,7 @@ impl<'a> Reach<'a> {
             neighbor,
             without: None,
             passes: None,
+            share: 0.0,
             sift: None,
             sifted: &[],
             expanded_max,
@@ -207,8 +218,8 @@ impl GraphScratch {
         self.pool.begin(reach.effort, reach.wanted);
         if reach.judge.is_some() {
             self.pool.widen(reach.effort, reach.wanted);
+            self.pool.keep(Keeping::All);
         }
-        self.kept_up_to = f32::INFINITY;
         self.found.clear();
         (self.has_given_up, self.is_beaten) = (false, false);
     }
@@ -247,14 +258,14 @@ impl GraphScratch {
 
 impl<R: Records> Walk<'_, R> {
     /// Walks from the candidates in the scratch and leaves the results there.
-    /// `expand` gets a candidate, and the vertex that comes next. `refill` is called when the pool
-    /// has room for more candidates.
+    /// `expand` gets a candidate, and the vertex that comes next. `passing_links` gives the share
+    /// of passing vertices around the query.
     #[inline]
     fn run(
         &self,
         scratch: &mut GraphScratch,
         work: &mut Work,
-        refill: impl Fn(&mut GraphScratch),
+        passing_links: impl Fn(&mut GraphScratch) -> Option<f32>,
         mut expand: impl FnMut(Ranked, Option<u32>, &mut GraphScratch),
     ) -> Result<(), Stopped> {
         if let Some(without) = self.reach.without {
@@ -264,24 +275,22 @@ impl<R: Records> Walk<'_, R> {
             scratch.asked.clear();
             scratch.asked.resize(ASKED, u32::MAX);
         }
-        let mut passing_links = None;
+        let mut share = None;
         let stopped = loop {
             let stopped = self.stretch(scratch, work, &mut expand);
             let Some(judge) = self.reach.judge.filter(|_| stopped.is_ok()) else { break stopped };
-            let pool = &mut scratch.pool;
-            if pool.links > 0 {
-                passing_links.get_or_insert(pool.passing_links as f32 / pool.links as f32);
+            if share.is_none() && self.reach.passes.is_some() {
+                share = passing_links(scratch);
             }
+            let pool = &mut scratch.pool;
             let standing = Standing {
                 first: pool.first_of_answer().map_or(f32::INFINITY, Ranked::key),
                 last: pool.last_of_answer().map_or(f32::INFINITY, Ranked::key),
-                passing_links,
+                passing_links: share,
                 vertices: scratch.found.len() as u64,
             };
             let Some(beam) = judge(standing) else { break stopped };
-            if pool.widen(beam, self.reach.wanted) {
-                refill(scratch);
-            }
+            pool.widen(beam, self.reach.wanted);
         };
         work.distances += scratch.found.len() as u64;
         stopped
@@ -317,11 +326,16 @@ impl<R: Records> Walk<'_, R> {
     /// Takes the nearest candidate not yet expanded, if the walk goes on.
     #[inline]
     fn take(&self, scratch: &mut GraphScratch) -> Option<Ranked> {
-        while let Some(candidate) = scratch.pool.take(&scratch.query) {
+        let is_untested = scratch.pool.keeps_untested();
+        let passes = |vertex| !is_untested || self.passes(vertex);
+        while let Some(candidate) = scratch.pool.take(self.kernels, &scratch.query, passes) {
             let vertex = candidate.id();
             if scratch.visits.expand(vertex) {
                 if self.is_on_disk {
                     self.ask_disk(vertex, scratch);
+                }
+                if is_untested {
+                    scratch.pool.next().inspect(|next| self.ask_sifted(&[next.id()]));
                 }
                 return Some(candidate);
             }
@@ -333,7 +347,7 @@ impl<R: Records> Walk<'_, R> {
     /// take as long as one.
     #[cold]
     fn ask_disk(&self, vertex: u32, GraphScratch { pool, asked, .. }: &mut GraphScratch) {
-        let next = pool.nearest(RECORDS_READ_AHEAD).iter().map(|next| next.id());
+        let next = pool.nearest::<RECORDS_READ_AHEAD>(self.kernels).map(Ranked::id);
         for vertex in std::iter::once(vertex).chain(next) {
             let place = &mut asked[vertex as usize % ASKED];
             if *place != vertex {
@@ -374,6 +388,50 @@ impl<R: Records> Walk<'_, R> {
         }
     }
 
+    /// The candidates that a walk keeps if it estimates each vertex once.
+    fn keeping_of_once(&self) -> Keeping {
+        if self.reach.judge.is_none() && self.reach.wanted > 0 {
+            Keeping::Nearest
+        } else if self.reach.passes.is_some() && self.reach.share >= UNTESTED_SHARE {
+            Keeping::AllUntested
+        } else {
+            Keeping::All
+        }
+    }
+
+    /// Makes 1 to 32 vertices candidates of a pool that keeps all.
+    #[inline]
+    fn add(&self, ids: &[u32], keys: &[f32], pool: &mut Pool) {
+        let all = first_lanes(ids.len());
+        let passing = if pool.keeps_untested() { all } else { self.passing(ids, all) };
+        pool.add(ids, keys, passing);
+        if passing != all {
+            for lane in lanes(!passing & self.at_most(keys, pool.others_bound())) {
+                pool.offer_other(self.kernels, keys[lane], ids[lane]);
+            }
+        }
+    }
+
+    /// The share of passing vertices among the nearest that were met.
+    fn passing_among_met(&self, scratch: &mut GraphScratch) -> Option<f32> {
+        let GraphScratch { met, estimates, selected, .. } = scratch;
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it saturates")]
+        let count = (PASSING_SAMPLE / self.reach.share) as usize;
+        selected.clear();
+        selected.extend(estimates.iter().zip(&*met).map(|(key, of)| Ranked::new(*key, *of)));
+        if count < selected.len() {
+            selected.select_nth_unstable(count);
+            selected.truncate(count);
+        }
+        let mut ids = [0; LANES];
+        let passing = selected.chunks(LANES).map(|some| {
+            ids.iter_mut().zip(some).for_each(|(id, of)| *id = of.id());
+            self.passing(&ids[..some.len()], first_lanes(some.len())).count_ones()
+        });
+        let passing: u32 = passing.sum();
+        (!selected.is_empty()).then(|| passing as f32 / selected.len() as f32)
+    }
+
     /// Offers the `wanted` lanes of up to 32 vertices with their estimates. Returns the kept ones.
     #[inline]
     fn offer(&self, (ids, keys): (&[u32], &[f32]), mut wanted: u32, pool: &mut Pool) -> u32 {
@@ -384,7 +442,11 @@ impl<R: Records> Walk<'_, R> {
             // Under a strict filter most of these lanes are neither results nor near.
             wanted &= passing | self.at_most(keys, pool.others_bound());
         }
-        lanes(wanted).fold(0, |kept, lane| {
+        let added = if pool.keeps_all() { wanted & passing } else { 0 };
+        if added != 0 {
+            pool.add(ids, keys, added);
+        }
+        lanes(wanted & !added).fold(added, |kept, lane| {
             let is_kept = if passing >> lane & 1 == 1 {
                 pool.offer(self.kernels, keys[lane], ids[lane])
             } else {
@@ -402,20 +464,4 @@ impl<R: Records> Walk<'_, R> {
         self.kernels.at_most(keys, bound, &mut bits);
         bits[0] as u32
     }
-}
-
-/// Those of some lanes for which a test holds. It has no branch, so the reads of the tests overlap.
-#[inline]
-pub(super) fn lanes_where(bits: u32, holds: impl Fn(usize) -> bool) -> u32 {
-    lanes(bits).fold(0, |all, at| all | u32::from(holds(at)) << at)
-}
-
-/// The lanes whose bits are set.
-#[inline]
-pub(super) fn lanes(mut bits: u32) -> impl Iterator<Item = usize> {
-    std::iter::from_fn(move || {
-        let lane = (bits != 0).then(|| bits.trailing_zeros() as usize)?;
-        bits &= bits - 1;
-        Some(lane)
-    })
 }

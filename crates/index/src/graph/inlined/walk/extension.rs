@@ -4,13 +4,13 @@
 //! walk is short, so its steps are plainer than those over the shared codes of a built graph.
 
 use super::shared::{Errors, GLEANED_ERRORS};
-use super::{Contiguous, GraphScratch, Records, Walk, lanes};
+use super::{Contiguous, GraphScratch, Records, Walk};
 use crate::Work;
+use crate::graph::inlined::lanes::lanes;
 use crate::graph::inlined::packed::{Views, key};
 use crate::graph::inlined::records::LANES;
 use crate::graph::inlined::shared::Shape;
 use crate::neighbors::Ranked;
-use std::ops::Range;
 use vicinal_distance::{PackedBits, PackedCodes, prefetch};
 use vicinal_types::Stopped;
 
@@ -49,12 +49,11 @@ impl Walk<'_, Contiguous<'_>> {
     ) -> Result<(), Stopped> {
         let mut errors = Errors::default();
         let mut links = [0; LANES];
+        assert!(self.reach.judge.is_some(), "it has a beam");
+        scratch.pool.keep(self.keeping_of_once());
         self.estimate_new(steps, scratch);
-        let refill = |scratch: &mut GraphScratch| {
-            let above = std::mem::replace(&mut scratch.kept_up_to, f32::INFINITY);
-            self.offer_estimated(0..scratch.estimates.len(), above, scratch);
-        };
-        let ended = self.run(scratch, work, refill, |candidate, next, scratch| {
+        let passing_links = |scratch: &mut GraphScratch| self.passing_among_met(scratch);
+        let ended = self.run(scratch, work, passing_links, |candidate, next, scratch| {
             next.inspect(|next| prefetch(self.second_code(steps, *next)));
             let count = (steps.links)(candidate.id(), &mut links);
             scratch.enter(&links[..count]);
@@ -70,9 +69,9 @@ impl Walk<'_, Contiguous<'_>> {
         ended
     }
 
-    /// Estimates and offers the vertices that were met since the last call.
+    /// Estimates and adds the vertices that were met since the last call.
     fn estimate_new(&self, steps: ExtensionSteps<'_>, scratch: &mut GraphScratch) {
-        let GraphScratch { met, estimates, .. } = scratch;
+        let GraphScratch { met, estimates, pool, .. } = scratch;
         let Contiguous { bytes, record_bytes: stride } = *self.records;
         let new = estimates.len()..met.len();
         let [bits, _] = steps.shape.bits;
@@ -83,17 +82,9 @@ impl Walk<'_, Contiguous<'_>> {
         let codes = PackedCodes { bytes, stride, bits, ahead: &[] };
         let [query, _] = steps.views.queries();
         self.kernels.packed_keys(&query, codes, &met[new.clone()], &mut estimates[new.clone()]);
-        self.offer_estimated(new, f32::NEG_INFINITY, scratch);
-    }
-
-    /// Offers some of the vertices that were met, if their estimate is `above` a key.
-    fn offer_estimated(&self, some: Range<usize>, above: f32, scratch: &mut GraphScratch) {
-        let GraphScratch { met, estimates, pool, .. } = scratch;
-        for (ids, keys) in met[some.clone()].chunks(LANES).zip(estimates[some].chunks(LANES)) {
-            let wanted = self.at_most(keys, pool.bound()) & !self.at_most(keys, above);
-            self.offer((ids, keys), wanted, pool);
+        for (ids, keys) in met[new.clone()].chunks(LANES).zip(estimates[new].chunks(LANES)) {
+            self.add(ids, keys, pool);
         }
-        scratch.kept_up_to = scratch.kept_up_to.min(scratch.pool.bound());
     }
 
     /// Gleans the vertices near the answer, and drops all that cannot be in it. Returns how many it gleaned.

@@ -9,8 +9,10 @@
 //! 3. Estimate the neighbours that pass, and walk on among passing vertices alone.
 
 use super::shared::Errors;
-use super::{Contiguous, GraphScratch, Records, Sift, Walk, lanes};
+use super::{Contiguous, GraphScratch, Records, Sift, Walk};
 use crate::Work;
+use crate::graph::inlined::lanes::{first_lanes, lanes};
+use crate::graph::inlined::pool::Keeping;
 use crate::graph::inlined::records::LANES;
 use crate::graph::inlined::shared::Shared;
 use crate::neighbors::Ranked;
@@ -55,7 +57,7 @@ impl Wanted<'_> {
     /// The lanes of up to 32 vertices that pass.
     #[inline]
     fn among(&self, vertices: &[u32]) -> u32 {
-        (self.sift)(vertices, u32::MAX >> (LANES - vertices.len()))
+        (self.sift)(vertices, first_lanes(vertices.len()))
     }
 
     /// Removes the vertices from `first` on that do not pass.
@@ -95,7 +97,7 @@ impl Walk<'_, Contiguous<'_>> {
         let estimated = scratch.met.len();
         self.meet_links(shared, wanted, scratch);
         Self::estimate_met(shared, scratch);
-        self.offer_met(shared, 0..scratch.met.len(), f32::NEG_INFINITY, scratch);
+        self.add_met(shared, 0..scratch.met.len(), scratch);
         let keep = |met: &mut Vec<u32>, first| wanted.keep(met, first);
         let within_beam = Walk { reach: self.reach.judged(&|_| None), ..*self };
         let ended = within_beam.steps(shared, keep, &mut errors, scratch, work);
@@ -165,7 +167,7 @@ impl Walk<'_, Contiguous<'_>> {
         let beam = scratch.pool.beam();
         scratch.pool.begin(beam, self.reach.wanted);
         scratch.pool.widen(beam, self.reach.wanted);
-        scratch.kept_up_to = f32::INFINITY;
+        scratch.pool.keep(Keeping::All);
         scratch.found.retain(|found| wanted.among(&[found.id()]) != 0);
         for at in 0..scratch.found.len() {
             let found = scratch.found[at];

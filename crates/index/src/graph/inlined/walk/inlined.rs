@@ -7,9 +7,10 @@
 //! 3. Estimates are made greater by a part of their error. Otherwise the walk would follow the
 //!    luckiest of many thousand.
 
-use super::{GraphScratch, Records, Walk, lanes, lanes_where};
+use super::{GraphScratch, Records, Walk};
 use crate::Work;
 use crate::graph::inlined::landmarks::Landmarks;
+use crate::graph::inlined::lanes::{lanes, lanes_where};
 use crate::graph::inlined::packed;
 use crate::graph::inlined::records::{LANES, Layout, Outlook};
 use crate::graph::inlined::short::Lanes;
@@ -63,9 +64,10 @@ impl<R: Records> Walk<'_, R> {
         work: &mut Work,
     ) -> Result<(), Stopped> {
         let mut widened = Lanes::default();
-        // Other vertices offer again what a narrower pool has turned down.
-        let refill = |_: &mut GraphScratch| ();
-        let ended = self.run(scratch, work, refill, |candidate, next, scratch| {
+        let passing_links = |GraphScratch { pool, .. }: &mut GraphScratch| {
+            (pool.links > 0).then(|| pool.passing_links as f32 / pool.links as f32)
+        };
+        let ended = self.run(scratch, work, passing_links, |candidate, next, scratch| {
             self.expand_inlined(steps, (candidate.id(), next), &mut widened, scratch);
         });
         work.estimates += (scratch.found.len() * steps.layout.degree) as u64;

@@ -6,10 +6,11 @@
 //! 3. Vertices whose estimate was just too far are *gleaned* at the end. That reads their second
 //!    code but no neighbours, which costs a tenth of a step.
 
-use super::{Contiguous, GraphScratch, Records, Walk, lanes};
+use super::{Contiguous, GraphScratch, Records, Walk};
 use crate::Work;
 use crate::graph::inlined::hubs::handicapped;
 use crate::graph::inlined::landmarks::Seeds;
+use crate::graph::inlined::lanes::lanes;
 use crate::graph::inlined::records::LANES;
 use crate::graph::inlined::shared::Shared;
 use crate::neighbors::Ranked;
@@ -84,11 +85,8 @@ impl Walk<'_, Contiguous<'_>> {
         work: &mut Work,
     ) -> Result<(), Stopped> {
         let last = self.last();
-        let refill = |scratch: &mut GraphScratch| {
-            let above = std::mem::replace(&mut scratch.kept_up_to, f32::INFINITY);
-            self.offer_met(shared, 0..scratch.estimates.len(), above, scratch);
-        };
-        self.run(scratch, work, refill, |candidate, next, scratch| {
+        let passing_links = |scratch: &mut GraphScratch| self.passing_among_met(scratch);
+        self.run(scratch, work, passing_links, |candidate, next, scratch| {
             next.inspect(|next| prefetch(self.records.record(*next)));
             let (record, before) = (self.records.record(candidate.id()), scratch.met.len());
             scratch.visits.meet(shared.links(record), last, &mut scratch.met);
@@ -99,7 +97,7 @@ impl Walk<'_, Contiguous<'_>> {
                 if next.is_some() { (before, all.min(before + ASKED_EARLY)) } else { (all, all) };
             let late = all.saturating_sub(ASKED_LATE).max(early);
             shared.ask(&scratch.met[before..early]);
-            if !self.reach.sifted.is_empty() {
+            if !self.reach.sifted.is_empty() && !scratch.pool.keeps_untested() {
                 self.ask_sifted(&scratch.met[before..]);
             }
             let (width, bound) = (scratch.pool.width(), scratch.pool.bound());
@@ -117,7 +115,7 @@ impl Walk<'_, Contiguous<'_>> {
                 &mut estimates[from..],
             );
             shared.ask(&met[late..]);
-            self.offer_met(shared, from..to, f32::NEG_INFINITY, scratch);
+            self.add_met(shared, from..to, scratch);
         })
     }
 
@@ -127,12 +125,13 @@ impl Walk<'_, Contiguous<'_>> {
         let GraphScratch { met, estimates, pool, views, visits, .. } = scratch;
         let (landmarks, mut seeds) = (shared.landmarks.get(), Seeds::default());
         met.clear();
+        pool.keep(self.keeping_of_once());
         if shared.handicap > 0.0 {
             // Some of them are hubs, which the walk may not meet again.
             visits.meet(landmarks, last, met);
             estimates.resize(met.len(), 0.0);
             shared.estimate(views, met, estimates);
-            return self.offer_met(shared, 0..met.len(), f32::NEG_INFINITY, scratch);
+            return self.add_met(shared, 0..met.len(), scratch);
         }
         estimates.resize(landmarks.len(), 0.0);
         shared.estimate(views, landmarks, estimates);
@@ -180,9 +179,29 @@ impl Walk<'_, Contiguous<'_>> {
         }
     }
 
-    /// Offers some of the vertices that were met, if the pool would rank them `above` a key.
+    /// Makes some of the vertices that were met candidates.
     #[inline]
-    pub(super) fn offer_met(
+    pub(super) fn add_met(&self, shared: &Shared, some: Range<usize>, scratch: &mut GraphScratch) {
+        if !scratch.pool.keeps_all() {
+            return self.offer_met(shared, some, f32::NEG_INFINITY, scratch);
+        }
+        let GraphScratch { met, estimates, pool, query, views, .. } = scratch;
+        for (ids, keys) in met[some.clone()].chunks(LANES).zip(estimates[some].chunks(LANES)) {
+            if shared.handicap > 0.0 {
+                let mut ranks = [0.0; LANES];
+                for (rank, (id, key)) in ranks.iter_mut().zip(ids.iter().zip(keys)) {
+                    *rank = handicapped(shared.handicap, (query, views), shared.code(*id), *key);
+                }
+                self.add(ids, &ranks[..ids.len()], pool);
+            } else {
+                self.add(ids, keys, pool);
+            }
+        }
+    }
+
+    /// The same for a pool that keeps only the nearest, and only if it would rank them `above` a key.
+    #[inline]
+    fn offer_met(
         &self,
         shared: &Shared,
         some: Range<usize>,
@@ -206,7 +225,6 @@ impl Walk<'_, Contiguous<'_>> {
             }
             self.offer((ids, keys), wanted, pool);
         }
-        scratch.kept_up_to = scratch.kept_up_to.min(scratch.pool.bound());
     }
 
     /// Adds the vertices to the results that were met but not expanded, and whose estimate is within
