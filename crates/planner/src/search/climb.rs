@@ -62,6 +62,9 @@ const ROWS_PER_VERTEX: u64 = 8;
 /// Where a scan of codes begins if nothing is known: eight rows are compared for each wanted one.
 pub(crate) const FIRST_OF_CODES: usize = 4;
 
+/// Without a verdict, the codes are scanned at least twice. For a query that a walk has given up it is often four times.
+const BLIND_CODE_SCANS: u64 = 4;
+
 /// If lists do not suit a query, it walks unless the filter halves the rows more often than this.
 const WALKED_HALVINGS_MAX: u8 = 4;
 
@@ -82,8 +85,8 @@ pub struct Climb {
     pub(crate) effort_max: usize,
     /// The time of that scan.
     pub(crate) scan_nanos: u64,
-    /// Whether the index can scan its codes.
-    pub(crate) has_codes: bool,
+    /// The time of one scan of their codes, if the index has such.
+    pub(crate) codes_nanos: Option<u64>,
     /// For far segments, the rung at which a search ends that the ledger cannot judge.
     pub(crate) blind: Option<usize>,
 }
@@ -123,7 +126,7 @@ impl Climb {
             first,
             effort_max: usize::MAX,
             scan_nanos: u64::MAX,
-            has_codes: false,
+            codes_nanos: None,
             blind: Some(first),
         }
     }
@@ -164,9 +167,11 @@ impl Climb {
             }
         };
         let ladder = self.ladder.by(route);
-        let usual =
-            verdicts.usual(ladder.group, self.asked).map_or(FIRST_OF_CODES, |usual| usual.0);
-        let first = if route == Route::Walk { 0 } else { usual };
+        let usual = verdicts.usual(ladder.group, self.asked).map(|usual| usual.0);
+        if route == Route::Codes && usual.is_none() && group.halvings == 0 && !self.tries_codes() {
+            return None;
+        }
+        let first = if route == Route::Walk { 0 } else { usual.unwrap_or(FIRST_OF_CODES) };
         ladder.has(first).then_some(Self { ladder, first, effort_max: usize::MAX, ..*self })
     }
 
@@ -176,8 +181,15 @@ impl Climb {
         self.ladder.masked(BLIND_BEAM_MIN).looks_at_codes()
     }
 
+    /// Whether scans of the codes that no audit judges are cheaper than one of the rows. With short vectors
+    /// they are not.
+    fn tries_codes(&self) -> bool {
+        self.codes_nanos
+            .is_some_and(|nanos| nanos.saturating_mul(BLIND_CODE_SCANS) < self.scan_nanos)
+    }
+
     fn scans_codes(&self) -> bool {
-        self.has_codes && self.scan_nanos > CHEAP_NANOS
+        self.codes_nanos.is_some() && self.scan_nanos > CHEAP_NANOS
     }
 
     fn has(&self, rung: usize) -> bool {

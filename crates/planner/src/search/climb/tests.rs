@@ -15,7 +15,7 @@ fn climb(route: Route, k: usize) -> Climb {
         first: 0,
         effort_max: usize::MAX,
         scan_nanos: u64::MAX,
-        has_codes: true,
+        codes_nanos: Some(1),
         blind: None,
     }
 }
@@ -295,4 +295,14 @@ fn an_onward_walk_ends_only_with_a_bound_and_only_for_searches_like_the_audited_
         Verdicts::new(&ledger).know_onward_walks()
             && !Verdicts::new(&rows(500)).know_onward_walks()
     );
+}
+
+#[test]
+fn a_walk_gives_up_into_the_rows_if_some_scans_of_the_codes_would_cost_more() {
+    let instead = |codes_nanos| {
+        let walk = Climb { scan_nanos: 10_000_000, codes_nanos, ..climb(Route::Walk, 10) };
+        walk.instead(&Verdicts::default()).map(|next| next.ladder.group.route)
+    };
+    let of_long_and_short_vectors = [Some(1_000_000), Some(4_000_000), None];
+    assert_eq!(of_long_and_short_vectors.map(instead), [Some(Route::Codes), None, None]);
 }

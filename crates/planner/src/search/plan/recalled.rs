@@ -129,13 +129,14 @@ impl Wish<'_> {
         let times = usize::try_from(scan_nanos.div_ceil(cost.latency_nanos)).unwrap_or(usize::MAX);
         let effort_max =
             if route == Route::Own { effort.saturating_mul(times) } else { usize::MAX };
+        let codes_nanos = || Cost::of_codes(ladder.passing, 0, indexed, row).latency_nanos;
         let climb = Climb {
             ladder,
             asked,
             first: if route.walks() { 0 } else { rung },
             effort_max,
             scan_nanos,
-            has_codes: indexed.has_codes,
+            codes_nanos: indexed.has_codes.then(codes_nanos),
             blind: None,
         };
         Some(Prediction { plan: SearchPlan::Index { effort }, cost, recall, climb: Some(climb) })
