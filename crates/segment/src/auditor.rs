@@ -23,7 +23,7 @@ use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock};
 use steadiness::{KEPT_AUDITS, Steadiness};
-use vicinal_index::{Gauge, Vectors};
+use vicinal_index::{Gauge, Neighbor, Vectors};
 use vicinal_planner::{
     Audit, Climb, Climber, Group, Ladder, Ledger, Need, Route, Sorter, Verdicts,
 };
@@ -39,6 +39,9 @@ const ROWS_ENOUGH: f32 = 768.0;
 
 /// The rungs that are added at most for a cohort whose answers have missed too much.
 const CAUTION_MAX: u8 = 6;
+
+/// A filter that so many rows pass hardly changes a search, unless it changes the answer.
+const BROAD_PERCENT: u64 = 99;
 
 /// The spots that are remembered.
 const SPOTS_MAX: usize = 3_500;
@@ -69,21 +72,29 @@ struct Books {
 /// A search that may be audited.
 pub(crate) struct Offer<'a> {
     pub(crate) query: &'a [u8],
-    /// The fingerprint of its filter, or 0.
-    pub(crate) filter: u64,
+    /// Tells it from other searches with this query, as the fingerprint of its filter does.
+    pub(crate) variant: u64,
     pub(crate) ladder: &'a Ladder,
     pub(crate) cohort: Cohort,
     pub(crate) need: Need,
 }
 
 impl Offer<'_> {
+    /// If nearly all `rows` pass, a query is the same search for as long as it finds the same nearest rows. A
+    /// popular one with each user's list of excluded ids would else be audited again and again, and booked once.
+    pub(crate) fn note_answer(&mut self, rows: u32, found: &[Neighbor]) {
+        if self.ladder.passing * 100 >= u64::from(rows) * BROAD_PERCENT {
+            self.variant = spot(found.iter().map(|near| near.row));
+        }
+    }
+
     /// It is the same for a search that comes again, until an eighth to a quarter of its rows has come or
     /// gone. If each write made it a new one, a few popular queries would keep the audits busy for ever.
     fn hash(&self) -> u64 {
         let passing = self.ladder.passing;
         let ignored_bits = passing.checked_ilog2().unwrap_or(0).saturating_sub(2);
         let about = passing >> ignored_bits << ignored_bits;
-        xxh3_64_with_seed(self.query, (about << 24 | number(self.ladder.group)) ^ self.filter)
+        xxh3_64_with_seed(self.query, (about << 24 | number(self.ladder.group)) ^ self.variant)
     }
 }
 

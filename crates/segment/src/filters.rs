@@ -1,6 +1,8 @@
 //! Filters over the rows of segments, compiled once per request and evaluated once per segment.
 
 mod cache;
+mod cache_key;
+mod compared;
 mod ids;
 mod indexed;
 mod keys;
@@ -10,7 +12,9 @@ mod passing;
 mod places;
 mod words;
 
-pub use cache::{FilterCache, FilterKey};
+pub use cache::FilterCache;
+pub use cache_key::FilterKey;
+pub use compared::ComparedEntry;
 pub use keys::{filter_of_keys, fixed_keys, without_keys};
 pub use leading::{AgainstCursor, OrderedPage};
 pub use passing::{Known, Passing};
@@ -153,6 +157,22 @@ impl CompiledFilter {
     pub(crate) fn fingerprint(&self) -> u64 {
         let own = self.cached.as_ref().map_or(0, |(_, asked)| asked.fingerprint);
         own ^ self.also.as_ref().map_or(0, |also| also.fingerprint().rotate_left(1))
+    }
+
+    /// Where the rows are kept that searches of a column compare in a view, if that pays.
+    pub fn compared_entry<'a>(
+        &'a self,
+        view: &'a Arc<View>,
+        column: ColumnId,
+    ) -> Option<ComparedEntry<'a>> {
+        let all = || std::iter::successors(Some(self), |filter| filter.also.as_deref());
+        let shard = view.segments.iter().find(|segment| segment.proxy_count() > 0)?.shard();
+        if !all().all(|filter| filter.is_repeated) {
+            return None;
+        }
+        let filters = all().map(|filter| Some(filter.cached.as_ref()?.1.clone()));
+        let asked = compared::Asked { filters: filters.collect::<Option<_>>()?, shard, column };
+        Some(self.cached.as_ref()?.0.compared.of(asked, view))
     }
 
     /// The keys that its rows can have, if it fixes them.

@@ -55,8 +55,8 @@ pub use fetch::{
     fetch_scalars, name_of, needs_disk, source,
 };
 pub use filters::{
-    AgainstCursor, CompiledFilter, FilterCache, FilterKey, Known, OrderedPage, Passing,
-    filter_of_keys, fixed_keys, without_keys,
+    AgainstCursor, ComparedEntry, CompiledFilter, FilterCache, FilterKey, Known, OrderedPage,
+    Passing, filter_of_keys, fixed_keys, without_keys,
 };
 pub use index_copies::{HotIndex, HotMemory};
 pub use index_forms::IndexRef;

@@ -2,7 +2,9 @@
 //! it, and which of its rows are deleted.
 
 mod format;
+mod id_hashes;
 mod id_order;
+mod id_runs;
 mod index;
 mod part;
 mod residence;
@@ -17,9 +19,8 @@ pub use scalar_indexes::ScalarIndexes;
 pub use stored_index::StoredIndex;
 
 use crate::auditor::FarAuditor;
-use crate::columns::{self, IdRef, id_is};
+use crate::columns;
 use crate::memory::Retained;
-use crate::names::Sought;
 use crate::pack::goes_far;
 use crate::postings::Shelf;
 use crate::rows::{ColumnSizes, Rows};
@@ -27,14 +28,14 @@ use crate::succession::{Proxy, ProxyTable, Succession};
 use arrow_array::cast::AsArray;
 use arrow_array::types::Int64Type;
 use arrow_array::{Array as _, ArrayRef};
-use arrow_buffer::ScalarBuffer;
+use id_hashes::IdIndex;
 use id_order::IdOrder;
+use id_runs::IdRuns;
 use runs::{Tenancy, Window};
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
-use vicinal_distance::prefetch;
 use vicinal_exec::{Home, Pools};
 use vicinal_planner::{Hardness, IndexChoice};
 use vicinal_scalar::ScalarIndex;
@@ -48,9 +49,6 @@ use vicinal_types::{
 /// for each. Longer documents mostly have long strings, of which the index keeps only a hash.
 const PATHS_BUILD_FACTOR: u64 = 2;
 const PATHS_BUILD_ROW_BYTES: u64 = 1_024;
-
-/// The ids that are looked up side by side.
-const IDS_TOGETHER: usize = 64;
 
 /// The rows of a sealed segment.
 #[derive(Debug)]
@@ -71,8 +69,8 @@ pub struct SegmentFile {
     id_range: Option<RangeInclusive<i64>>,
     /// Whether the ids are integers in ascending order.
     ids_ascend: bool,
-    /// Whether each is one above the one before, so that it tells its row.
-    ids_are_consecutive: bool,
+    /// Only if they come in long runs.
+    id_runs: Option<IdRuns>,
     id_order: IdOrder,
     /// The size of the file.
     pub file_bytes: u64,
@@ -85,13 +83,6 @@ pub struct SegmentFile {
     window: Option<Window>,
     /// The bytes that the rows point into.
     stored: Arc<SectionFile>,
-}
-
-/// From ids to rows: hashes in order, and the row of each. Rows with one hash ascend, so their keys do too.
-#[derive(Debug)]
-pub(crate) struct IdIndex {
-    pub(crate) hashes: ScalarBuffer<u64>,
-    pub(crate) rows: ScalarBuffer<u32>,
 }
 
 /// The index chosen for a vector column of a segment, and the inputs to that choice.
@@ -156,8 +147,7 @@ impl SegmentFile {
         let numbers = rows.ids.as_primitive_opt::<Int64Type>().map(|ids| ids.values());
         let id_range = numbers.and_then(|ids| Some(*ids.iter().min()?..=*ids.iter().max()?));
         let ids_ascend = numbers.is_some_and(|ids| ids.is_sorted());
-        let ids_are_consecutive =
-            numbers.is_some_and(|ids| ids.is_sorted_by(|a, b| a.checked_add(1) == Some(*b)));
+        let id_runs = numbers.and_then(|ids| IdRuns::find(ids));
         let (file_bytes, mut column_bytes) = (file.bytes_len(), format::column_bytes(&file));
         column_bytes.extend(rows.far.iter().flat_map(|far| &far.column_bytes));
         let (sizes, home) = (ColumnSizes::of(&rows), OnceLock::new());
@@ -170,7 +160,7 @@ impl SegmentFile {
             postings: Shelf::default(),
             id_range,
             ids_ascend,
-            ids_are_consecutive,
+            id_runs,
             id_order: IdOrder::default(),
             file_bytes,
             column_bytes,
@@ -243,124 +233,15 @@ impl SegmentFile {
         self.column_bytes.iter().filter_map(of_column).max().unwrap_or(0)
     }
 
-    /// The row of a name, even if deleted. A name has at most one row here.
-    #[inline]
-    pub fn find(&self, sought: &Sought<'_>) -> Option<u32> {
-        let Sought { name, id_hash, key_hash } = *sought;
-        if self.only_key_hash().is_some_and(|only| only != key_hash) {
-            return None;
-        }
-        let mut rows = self.with_hash(id_hash, name.id);
-        if name.key.is_some() {
-            // Every tenant may have this id.
-            rows = &rows[rows.partition_point(|row| self.rows.name(*row).key < name.key)..];
-        }
-        let mut own = rows.iter().copied().take_while(|row| self.rows.name(*row).key == name.key);
-        own.find(|row| id_is(&self.rows.ids, *row as usize, name.id))
-    }
-
-    /// The rows of some ids in all tenants, even if deleted. A lookup waits for the memory three times. So
-    /// several take each step together, and their waits overlap.
-    pub(crate) fn rows_of_ids(&self, ids: &mut dyn Iterator<Item = IdRef<'_>>) -> Bitmap {
-        let mut found = Bitmap::new(self.rows.len() as usize);
-        if let Some(range) = self.id_range.as_ref().filter(|_| self.ids_are_consecutive) {
-            let place = |id| match id {
-                IdRef::Int(id) if range.contains(&id) => u32::try_from(id - range.start()).ok(),
-                IdRef::Int(_) | IdRef::Str(_) => None,
-            };
-            ids.filter_map(place).for_each(|row| _ = found.insert(row));
-            return found;
-        }
-        let hashes = &self.ids().hashes[..];
-        loop {
-            let hashed = Vec::from_iter(ids.take(IDS_TOGETHER).map(|id| (id, id.hash())));
-            if hashed.is_empty() {
-                return found;
-            }
-            let near = |hash| hashes.get(places(hash, hashes.len())..)?.first_chunk::<1>();
-            hashed.iter().filter_map(|(_, hash)| near(*hash)).for_each(|near| prefetch(near));
-            let listed = hashed.into_iter().map(|(id, hash)| (id, self.with_hash(hash, id)));
-            let listed = Vec::from_iter(listed.inspect(|(_, rows)| prefetch(rows)));
-            for (id, rows) in listed {
-                let own = rows.iter().filter(|row| id_is(&self.rows.ids, **row as usize, id));
-                own.for_each(|row| _ = found.insert(*row));
-            }
-        }
-    }
-
-    /// The rows whose ids have a hash. It may give none if the id with that hash is not among them.
-    #[inline]
-    fn with_hash(&self, hash: u64, id: IdRef<'_>) -> &[u32] {
-        if let (IdRef::Int(id), Some(range)) = (id, &self.id_range)
-            && !range.contains(&id)
-        {
-            return &[];
-        }
-        let (ids, first) = (self.ids(), self.first_at_or_after(hash));
-        let (later, mut end) = (&ids.hashes[first..], 1);
-        while later.get(end) == Some(&hash) {
-            end *= 2;
-        }
-        let same = later[..end.min(later.len())].partition_point(|found| *found == hash);
-        &ids.rows[first..first + same]
-    }
-
-    #[inline]
-    fn ids(&self) -> &IdIndex {
-        self.ids.get_or_init(|| {
-            let hash = |row| (columns::id_ref(&self.rows.ids, row as usize).hash(), row);
-            let mut sorted = Vec::from_iter((0..self.rows.len()).map(hash));
-            sorted.sort_unstable();
-            let (hashes, rows): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
-            IdIndex { hashes: hashes.into(), rows: rows.into() }
-        })
-    }
-
     /// The ids, if they are integers in ascending order.
     pub(crate) fn ascending_ids(&self) -> Option<&[i64]> {
-        let ids = self.rows.ids.as_primitive_opt::<Int64Type>().filter(|_| self.ids_ascend)?;
-        Some(ids.values())
+        self.numeric_ids().filter(|_| self.ids_ascend)
     }
 
-    /// Hashes and rows from the first hash that is not below `hash`, ascending.
-    pub fn by_hash_from(&self, hash: u64) -> impl Iterator<Item = (u64, u32)> + '_ {
-        let first = self.first_at_or_after(hash);
-        let hashes = self.ids().hashes[first..].iter().copied();
-        hashes.zip(self.ids().rows[first..].iter().copied())
+    /// The ids, if they are integers.
+    pub(crate) fn numeric_ids(&self) -> Option<&[i64]> {
+        Some(self.rows.ids.as_primitive_opt::<Int64Type>()?.values())
     }
-
-    /// Hashes are spread evenly, so the position is first guessed from the value, and corrected by
-    /// the hash found there. A few doubling steps bracket it, then a binary search finds it.
-    fn first_at_or_after(&self, hash: u64) -> usize {
-        let hashes = &self.ids().hashes[..];
-        let len = hashes.len();
-        let places = |apart| places(apart, len);
-        let mut guess = places(hash);
-        for _ in 0..2 {
-            guess = match hashes.get(guess) {
-                Some(there) if *there < hash => (guess + places(hash - there)).min(len - 1),
-                Some(there) => guess.saturating_sub(places(there - hash)),
-                None => guess,
-            };
-        }
-        let (mut low, mut high, mut step) = (guess, guess, 8);
-        while low > 0 && hashes[low] >= hash {
-            low = low.saturating_sub(step);
-            step *= 2;
-        }
-        step = 8;
-        while high < len && hashes[high] < hash {
-            high = (high + step).min(len);
-            step *= 2;
-        }
-        low + hashes[low..high].partition_point(|found| *found < hash)
-    }
-}
-
-/// About how many of `len` sorted hashes lie between two values that are so far apart.
-#[inline]
-fn places(apart: u64, len: usize) -> usize {
-    usize::try_from((u128::from(apart) * len as u128) >> 64).expect("below the length")
 }
 
 impl SealedView {

@@ -153,8 +153,8 @@ impl<'a> Slices<'a> {
             PostingsWay::Survivors => Way::Survivors,
         };
         let mut all = KeysFound::default();
-        let ids =
-            if let SegmentView::Sealed(of) = self.segment { of.file.ascending_ids() } else { None };
+        let file = if let SegmentView::Sealed(of) = self.segment { Some(&of.file) } else { None };
+        let ids = file.and_then(|file| file.ascending_ids());
         let order = |a: u32, b| if ids.is_some() { a.cmp(&b) } else { self.segment.id_order(a, b) };
         for slice in &self.all {
             let (first, (passing, 1..)) = (slice.first_row, part_of(passing, slice)) else {
@@ -184,7 +184,8 @@ impl<'a> Slices<'a> {
             }
         }
         // The caller reads them one by one.
-        let named = all.hits.iter().filter_map(|hit| ids?.get(hit.row as usize));
+        let numbers = file.and_then(|file| file.numeric_ids());
+        let named = all.hits.iter().filter_map(|hit| numbers?.get(hit.row as usize));
         named.map(std::slice::from_ref).for_each(vicinal_distance::prefetch);
         Ok(all)
     }

@@ -3,7 +3,7 @@
 use super::threads::Threads;
 use super::{Plan, Request};
 use vicinal_planner::{Prediction, SearchPlan};
-use vicinal_segment::{Passing, SegmentPlan, SegmentView};
+use vicinal_segment::{ComparedEntry, Passing, SegmentPlan, SegmentView};
 use vicinal_types::{Error, ErrorKind, Phase, Result, Stopped};
 
 impl Request {
@@ -15,10 +15,8 @@ impl Request {
     /// Evaluates the filter and plans each segment.
     pub(super) fn plan(self, threads: Threads) -> Result<Plan> {
         self.lap_if_filtered(Phase::Plan);
-        let unplanned =
-            |at| self.passing_at(at).map(|rows| SegmentPlan::new(&Prediction::SKIPPED, rows));
-        let mut parts = threads.map(self.view.segments.len(), unplanned)?;
-        self.compared(&self.view, &mut parts);
+        let mut parts = self.compared_rows(threads)?;
+        self.add_partial_indexes(&self.view, &mut parts);
         self.lap_if_filtered(Phase::Filter);
         for (at, part) in parts.iter_mut().enumerate() {
             let candidates = self.candidates(&self.view.segments[at], &part.passing);
@@ -33,6 +31,23 @@ impl Request {
         self.note_plan(&parts, estimated_nanos);
         self.lap(Phase::Plan);
         Ok(Plan { request: self, parts, estimated_nanos })
+    }
+
+    /// The rows of each segment that are compared, with no way to them yet.
+    fn compared_rows(&self, threads: Threads) -> Result<Vec<SegmentPlan>> {
+        let unplanned = |rows| SegmentPlan::new(&Prediction::SKIPPED, rows);
+        let kept = self.filter.as_ref().and_then(|of| of.compared_entry(&self.view, self.column));
+        if let Some(all) = kept.as_ref().and_then(ComparedEntry::get) {
+            return Ok(all.iter().cloned().map(unplanned).collect());
+        }
+        let count = self.view.segments.len();
+        let mut parts = threads.map(count, |at| self.passing_at(at).map(unplanned))?;
+        self.view.pass_to_proxies(&mut parts);
+        // A search that is late may have left out some segments.
+        if let Some(kept) = kept.filter(|_| self.cancel.check().is_ok()) {
+            kept.put(parts.iter().map(|part| part.passing.clone()).collect());
+        }
+        Ok(parts)
     }
 
     fn lap_if_filtered(&self, phase: Phase) {

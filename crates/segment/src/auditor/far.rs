@@ -86,7 +86,7 @@ mod tests {
         let ladder = Ladder::new(Route::Far, EffortUnit::Lists(64), 10, 4_096, 4_096);
         let cohort = Cohort::default();
         let asked = || Asked::new(&[], Setting { ladder, allowed: None, rows: 0 }, cohort);
-        let offer = Offer { query: &[], filter: 0, ladder: &ladder, cohort, need: Need::Blind };
+        let offer = Offer { query: &[], variant: 0, ladder: &ladder, cohort, need: Need::Blind };
         far.auditor.offer(&offer, asked);
         let earns_pass = |_: &u32| {
             far.earn(bytes, 1 << 20);

@@ -55,8 +55,13 @@ fn a_search_that_comes_again_is_audited_only_after_many_changes() {
     let is_audited = |filter: u64, passing: u64| {
         let ladder = Ladder::new(Route::Onward, EffortUnit::Candidates, 10, 80_000, passing);
         let cohort = Cohort::default();
-        let offer =
-            Offer { query: b"popular", filter, ladder: &ladder, cohort, need: Need::Urgent };
+        let offer = Offer {
+            query: b"popular",
+            variant: filter,
+            ladder: &ladder,
+            cohort,
+            need: Need::Urgent,
+        };
         auditor
             .offer(&offer, || Asked::new(&[], Setting { ladder, allowed: None, rows: 0 }, cohort));
         auditor.take().is_some()
@@ -64,4 +69,23 @@ fn a_search_that_comes_again_is_audited_only_after_many_changes() {
     let audited = (60_000..=80_000).rev().filter(|passing| is_audited(0, *passing));
     assert_eq!(Vec::from_iter(audited), [80_000, 65_535]);
     assert!(is_audited(7, 60_000), "another filter has other rows, even if equally many");
+}
+
+#[test]
+fn a_query_under_a_broad_filter_is_audited_again_only_for_another_answer() {
+    let auditor = Auditor::default();
+    let is_audited = |variant: u64, passing: u64, nearest: [u32; 3]| {
+        let ladder = Ladder::new(Route::Walk, EffortUnit::Candidates, 10, 80_000, passing);
+        let cohort = Cohort::default();
+        let mut offer =
+            Offer { query: b"popular", variant, ladder: &ladder, cohort, need: Need::Urgent };
+        offer.note_answer(80_000, &nearest.map(|row| Neighbor { key: 0.0, row }));
+        auditor
+            .offer(&offer, || Asked::new(&[], Setting { ladder, allowed: None, rows: 0 }, cohort));
+        auditor.take().is_some()
+    };
+    assert!(is_audited(0, 80_000, [1, 2, 3]));
+    assert!(!is_audited(7, 79_950, [1, 2, 3]) && !is_audited(8, 79_950, [1, 2, 3]));
+    assert!(is_audited(9, 79_950, [2, 3, 4]));
+    assert!(is_audited(10, 70_000, [1, 2, 3]), "a stricter filter changes the walk");
 }

@@ -3,17 +3,17 @@
 //! Each entry also holds the statistics of searches among its rows. Entries ignore deletions and
 //! rows never change, so an entry is never stale. Deleted rows are removed when it is used.
 
+use super::cache_key::FilterKey;
+use super::compared::ComparedRows;
 use super::places::PlaceIndexes;
 use crate::sealed::FilterHistory;
 use moka::sync::Cache;
-use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
-use vicinal_filter::{Begun, EvaluateError, RowFilter};
+use vicinal_filter::{Begun, EvaluateError};
 use vicinal_tier::{LevelCounters, LevelFigures};
 use vicinal_types::{Bitmap, Cancel, Clock as _, SegmentId, ShardId, SystemClock};
-use xxhash_rust::xxh3::xxh3_64;
 
 /// An entry that is unused for this long is dropped, with its indexes.
 const IDLE_MAX: Duration = Duration::from_secs(600);
@@ -35,6 +35,7 @@ pub struct FilterCache {
     /// little time each has.
     begun: Cache<Key, Arc<Begun>>,
     pub(super) places: PlaceIndexes,
+    pub(super) compared: ComparedRows,
     counters: LevelCounters,
     /// A ring with a part of the hash of each recent filter, and the count of all that it has had.
     recent: [AtomicU32; RECENT],
@@ -64,49 +65,17 @@ struct Key {
     part: Part,
 }
 
-/// Identifies a filter among those of one collection.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FilterKey {
-    /// In another schema version, the same names may mean other columns.
-    schema_version: u32,
-    /// The filter, plus the request's time if the filter depends on it.
-    filter: Arc<str>,
-    /// Of that text, which may be long.
-    hash: u64,
-    /// The same without the time.
-    pub(super) fingerprint: u64,
-}
-
-impl Hash for FilterKey {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        hasher.write_u64(self.hash);
-    }
-}
-
-impl FilterKey {
-    /// The key of a filter evaluated at `now_micros`.
-    pub fn new(schema_version: u32, filter: &RowFilter, now_micros: u64) -> Self {
-        let mut text = filter.key();
-        let fingerprint = xxh3_64(text.as_bytes());
-        let mut hash = fingerprint;
-        if filter.expression.uses_now() {
-            text.push_str(&format!("\nnow() = {now_micros}"));
-            hash = xxh3_64(text.as_bytes());
-        }
-        Self { schema_version, filter: text.into(), hash, fingerprint }
-    }
-}
-
 impl FilterCache {
     /// Forgets everything.
     pub fn clear(&self) {
         self.kept.invalidate_all();
         self.begun.invalidate_all();
         self.places.clear();
+        self.compared.clear();
     }
 
-    /// A cache of at most `bytes` bytes, and some more for indexes of places. With zero it keeps
-    /// nothing.
+    /// A cache of at most `bytes` bytes, and some more for indexes of places and the rows of the
+    /// latest view. With zero it keeps nothing.
     pub fn new(bytes: u64) -> Self {
         let weigh = |key: &Key, kept: &Kept| {
             let sizes = size_of::<Key>() + size_of::<FilterHistory>();
@@ -124,6 +93,7 @@ impl FilterCache {
             kept: kept.time_to_idle(IDLE_MAX).build(),
             begun: begun.time_to_live(BEGUN_MAX).build(),
             places: PlaceIndexes::new(bytes.saturating_mul(PLACES_FACTOR)),
+            compared: ComparedRows::new(bytes / 4),
             counters: LevelCounters::default(),
             recent: [const { AtomicU32::new(0) }; RECENT],
             recent_count: AtomicUsize::new(0),
@@ -146,6 +116,7 @@ impl FilterCache {
         self.kept.run_pending_tasks();
         self.begun.run_pending_tasks();
         self.places.tidy();
+        self.compared.tidy();
     }
 
     /// Whether the rows that pass are cached.
@@ -204,7 +175,8 @@ impl FilterCache {
 
     /// Approximate size in bytes.
     pub fn bytes(&self) -> u64 {
-        self.kept.weighted_size() + self.begun.weighted_size() + self.places.bytes()
+        let beside = self.places.bytes() + self.compared.bytes();
+        self.kept.weighted_size() + self.begun.weighted_size() + beside
     }
 }
 

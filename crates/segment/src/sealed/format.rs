@@ -23,8 +23,9 @@
 //! A far segment has no sections for the columns that its head names.
 //! With a shard key, the rows are sorted by it, and several rows may have one id.
 
+use super::SegmentPart;
+use super::id_hashes::IdIndex;
 use super::part::Kept;
-use super::{IdIndex, SegmentPart};
 use crate::arrangement::Arrangement;
 use crate::columns;
 use crate::pack::{self, goes_far};

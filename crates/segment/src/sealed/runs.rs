@@ -129,7 +129,7 @@ impl SegmentFile {
             ids: OnceLock::new(),
             id_range: None,
             ids_ascend: false,
-            ids_are_consecutive: false,
+            id_runs: None,
             id_order: IdOrder::default(),
             column_bytes: Vec::new(),
             sizes: ColumnSizes::default(),

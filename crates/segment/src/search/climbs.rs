@@ -39,10 +39,15 @@ impl Climbing<'_> {
         climber: &Climber<'_>,
         step: Step,
         rivalry: Rivalry,
+        found: &[Neighbor],
         question: &Question,
     ) {
         let ladder = climb.ladder;
-        self.auditor.offer(&question.offer(self.query, &ladder, climber.need), || {
+        let mut offer = question.offer(self.query, &ladder, climber.need);
+        if self.vicinity.is_none() {
+            offer.note_answer(self.rows, found);
+        }
+        self.auditor.offer(&offer, || {
             let setting = Setting { ladder, allowed: self.allowed.cloned(), rows: self.rows };
             let served = Served::new(climb, climber, step);
             let vicinity = self.vicinity.map(|vicinity| Box::new(vicinity.kept()));
@@ -54,8 +59,8 @@ impl Climbing<'_> {
 impl Question {
     /// One of its queries, as an auditor sees it.
     pub(super) fn offer<'a>(&self, query: &'a [u8], ladder: &'a Ladder, need: Need) -> Offer<'a> {
-        let filter = self.filter.as_ref().map_or(0, |filter| filter.fingerprint());
-        Offer { query, filter, ladder, cohort: self.cohort, need }
+        let variant = self.filter.as_ref().map_or(0, |filter| filter.fingerprint());
+        Offer { query, variant, ladder, cohort: self.cohort, need }
     }
 
     /// Climbs, and notes the recall for the report. Without rows, the segment must be scanned.
@@ -80,8 +85,8 @@ impl Question {
             if work.is_cut {
                 return Ok(Attempt { work, ..attempt });
             }
-            if attempt.neighbors.is_some() {
-                climbing.offer(&climb, &climber, step, rivalry, self);
+            if let Some(found) = &attempt.neighbors {
+                climbing.offer(&climb, &climber, step, rivalry, found, self);
             }
             match (step, attempt.neighbors) {
                 (Step::End(recall), Some(rows)) => {
@@ -123,7 +128,7 @@ impl Question {
         let allowed = part.passing.rows.as_ref();
         let climbing =
             Climbing { query, auditor, gauge, rows: rows.vectors.len(), allowed, vicinity: None };
-        climbing.offer(&climb, &climber, step, Rivalry::NONE, self);
+        climbing.offer(&climb, &climber, step, Rivalry::NONE, found, self);
         self.shortfall.climbed(part.passing.count, recall);
         true
     }

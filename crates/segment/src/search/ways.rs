@@ -37,6 +37,11 @@ impl Question {
     /// partial indexes.
     pub fn compared(&self, view: &View, passing: &mut [impl BorrowMut<Passing>]) {
         view.pass_to_proxies(passing);
+        self.add_partial_indexes(view, passing);
+    }
+
+    /// The second half of [`compared`](Self::compared).
+    pub fn add_partial_indexes(&self, view: &View, passing: &mut [impl BorrowMut<Passing>]) {
         for (segment, passing) in view.segments.iter().zip(passing) {
             self.add_partial_index(segment, passing.borrow_mut());
         }

@@ -237,6 +237,61 @@ fn readers_that_swap_under_a_frequent_rule_see_only_their_rows() {
     engine.close();
 }
 
+/// So many rows pass that the filter gets a mask of the graph's vertices, and no partial index.
+#[test]
+fn rows_that_come_to_pass_a_frequent_filter_are_found() {
+    const EFFORT: Effort = Effort::Candidates(12);
+    let (engine, mut shop) = with_graph(&SimDisk::new(1), WIDE, Compaction::OnRequest);
+    let among = Among::readers_below(READERS - 2);
+    let found = |shop: &Shop, number, among, effort| {
+        let asked = Search { effort, ..shop.question(number, among) };
+        crate::fixture::ids(&answer(&handle(&engine), asked)[0].rows)
+    };
+    (0..200).for_each(|number| _ = found(&shop, number, among, Effort::MinRecall(0.95)));
+    let mut newcomers = Vec::new();
+    for number in 0..50 {
+        let mut nearest = found(&shop, number, Among::default(), Effort::Exact);
+        nearest.retain(|id| shop.rows[id].reader >= READERS - 2);
+        newcomers.extend(nearest.into_iter().map(|id| (number, id)));
+    }
+    let ids = std::collections::BTreeSet::from_iter(newcomers.iter().map(|(_, id)| *id));
+    write(&engine, shop.with_reader(&Vec::from_iter(ids), 0));
+    let plan = explain(&engine, Search { effort: EFFORT, ..shop.question(0, among) }, false);
+    assert_eq!(plan.segments[0].ways[plan.segments[0].chosen].way, Way::Index);
+    let is_found = |(number, id): &&_| found(&shop, *number, among, EFFORT).contains(id);
+    let count = newcomers.iter().filter(is_found).count();
+    assert!(count > 50 && count * 10 >= newcomers.len() * 9, "{count} of {}", newcomers.len());
+    engine.close();
+}
+
+#[test]
+fn searches_between_two_writes_share_the_rows_of_their_own_filter_and_rule() {
+    let (engine, mut shop) = with_graph(&SimDisk::new(1), 16, Compaction::OnRequest);
+    let look_ups = || engine.stats().filter_cache.hits + engine.stats().filter_cache.misses;
+    let check_all = |shop: &Shop, number| {
+        let asked =
+            Search { effort: Effort::Exact, ..shop.question(number, Among::readers_below(6)) };
+        for below in [2, 9, 4] {
+            let rule = Some(Arc::new(filter(&format!("reader < {below}"))));
+            let ruled = handle(&engine).on_terms(Terms { rule, ..Terms::default() });
+            let mut tally = Tally::default();
+            let among = Among::readers_below(below.min(6));
+            shop.check_search(&ruled, asked.clone(), number, among, &mut tally);
+            assert!(tally.recall() == 1.0, "{tally:?}");
+        }
+    };
+    for round in 0..5 {
+        write(&engine, shop.with_reader(&fifth(round), 3 * round % 7));
+        // A worker may still publish a view, with joined chunks.
+        until("searches evaluate no filter", || {
+            let before = look_ups();
+            (0..5).for_each(|number| check_all(&shop, number));
+            look_ups() == before
+        });
+    }
+    engine.close();
+}
+
 #[test]
 fn a_row_that_is_updated_again_and_again_has_one_proxy_until_it_is_deleted() {
     let (engine, mut shop) = with_graph(&SimDisk::new(1), 16, Compaction::OnRequest);

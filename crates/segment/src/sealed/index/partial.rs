@@ -52,13 +52,10 @@ impl PartialIndex {
     /// Whether it has the rows that a view of its segment has, and few others. Rows that were
     /// deleted before it was built may live in an older view.
     pub fn suits(&self, sealed: &SealedView) -> bool {
-        let count = |live: &Bitmap| {
-            let both = self.own.words().iter().zip(live.words()).map(|(own, live)| own & live);
-            both.map(|word| u64::from(word.count_ones())).sum::<u64>()
-        };
         let all = self.rows.len() as u64;
         let searched = sealed.succession.as_ref().map(|of| of.searched()).or(sealed.live.as_ref());
-        let is_fresh = || searched.is_none_or(|rows| count(rows) >= all - all / GONE_ONE_IN);
+        let is_fresh =
+            || searched.is_none_or(|rows| self.own.count_outside(rows) as u64 <= all / GONE_ONE_IN);
         self.deleted_count == sealed.deleted_count
             || self.deleted_count < sealed.deleted_count && is_fresh()
     }
