@@ -131,7 +131,7 @@ def test_an_update_in_parts_is_interrupted_goes_on_and_is_undone(db: Database) -
     with pytest.raises(KeyError):
         points.update_where("n > 0", {"n": 2}, in_parts=True, on_part=stop)
     assert 10_000 < told[-1].updated == points.count("n = 2") < 70_000
-    with pytest.raises(InvalidArgument, match="another collection, filter, key or values"):
+    with pytest.raises(InvalidArgument, match="another collection, filter, tenant or values"):
         points.update_where("n > 0", {"n": 3}, in_parts=True, after=told[-1])
     with pytest.raises(InvalidArgument, match="in_parts"):
         points.update_where("n > 0", {"n": 2}, after=told[-1])

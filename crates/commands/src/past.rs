@@ -4,7 +4,7 @@ use std::time::Duration;
 use vicinal_client::proto::{Copies, Position};
 use vicinal_client::{Collection, Reason};
 use vicinal_terminal::connection::Target;
-use vicinal_terminal::{output, way_back};
+use vicinal_terminal::{output, way_back::WayBack};
 
 /// How long a command waits to hear about the past.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -14,6 +14,7 @@ pub(crate) struct Past<'a> {
     collection: &'a Collection,
     /// None unless the disk is nearly full.
     room_bytes: Option<u64>,
+    way_back: WayBack,
 }
 
 impl<'a> Past<'a> {
@@ -27,7 +28,7 @@ impl<'a> Past<'a> {
                 output::bytes(bytes)
             ));
         }
-        Self { collection, room_bytes }
+        Self { collection, room_bytes, way_back: WayBack::ask(collection).await }
     }
 
     /// Prints the command that takes a write back, if it may have changed a row and there is a past.
@@ -41,7 +42,7 @@ impl<'a> Past<'a> {
         if (rows > 0 || copies.is_some_and(|of| of.pending))
             && self.room_bytes != Some(0)
             && !self.is_off().await
-            && let Some(advice) = way_back::by_positions(target, self.collection, positions).await
+            && let Some(advice) = self.way_back.by_positions(target, positions)
         {
             let doubt =
                 if self.room_bytes.is_some() { "if the past has room for it, " } else { "" };

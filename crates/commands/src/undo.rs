@@ -10,7 +10,7 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::FilterArgs;
 use vicinal_terminal::flags::{Writes, parse_moment, parse_writes, session_text};
 use vicinal_terminal::tenant::KeyArgs;
-use vicinal_terminal::{output, way_back};
+use vicinal_terminal::{output, way_back::WayBack};
 
 /// The earliest moment that a server takes, in 1973.
 const MOMENT_MIN_US: i64 = 100_000_000_000_000;
@@ -102,8 +102,8 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             ));
         }
         if !args.json && done.restored + done.removed > 0 {
-            let advice =
-                way_back::short(&args.target, &collection, &done.positions, done.began_us).await;
+            let way_back = WayBack::ask(&collection).await;
+            let advice = way_back.short(&args.target, &done.positions, done.began_us);
             advice.into_iter().for_each(output::note);
         }
         Ok(())

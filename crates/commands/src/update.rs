@@ -155,6 +155,9 @@ async fn in_parts(
         }
         return Err(stop.into());
     }
+    if !is_new {
+        parts::doubt_after_a_pause(collection, done).await.into_iter().for_each(output::note);
+    }
     Ok(proto::UpdateResponse {
         updated: done.updated,
         positions: done.positions.clone(),

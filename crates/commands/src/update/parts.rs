@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use std::pin::pin;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use vicinal_client::{Code, Error, UpdateParts, UpdatedPart};
+use vicinal_client::{Code, Collection, Error, UpdateParts, UpdatedPart};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::{parse_writes, writes_text};
 use vicinal_terminal::output;
@@ -110,6 +110,7 @@ impl Progress {
                             if std::mem::replace(&mut is_interrupted, true) {
                                 break Err(Stop::InDoubt(Stop::Interrupted.into()));
                             }
+                            bar.suspend(|| output::note("ending after this part; Ctrl-C again stops at once"));
                         }
                     }
                 }
@@ -141,6 +142,30 @@ impl Progress {
             )),
             Stop::Refused(_) => (self.done.updated > 0).then(|| format!("{rows} rows are updated")),
         }
+    }
+}
+
+/// A warning for an update that was continued, unless all its rows still have it. Parts that were written once
+/// are not written again, even if they were undone since.
+pub(crate) async fn doubt_after_a_pause(
+    collection: &Collection,
+    done: &UpdatedPart,
+) -> Option<String> {
+    const WAY_OUT: &str = "to update them again, run the command without --continue";
+    if done.updated == 0 {
+        return None;
+    }
+    let trial = collection.undo(&done.positions).dry_run().send();
+    match output::spinning("checking the earlier parts", trial).await {
+        Ok(trial) if trial.restored >= done.updated => None,
+        Ok(trial) => Some(format!(
+            "warning: {} of these rows were undone or changed since their part was written; {WAY_OUT}",
+            output::count(done.updated - trial.restored)
+        )),
+        // Writers lack the right, and a server may keep no past.
+        Err(_) => Some(format!(
+            "rows of earlier runs count as updated even if they were undone since; {WAY_OUT}"
+        )),
     }
 }
 

@@ -16,7 +16,7 @@ use vicinal_client::{Client, Retry, Scroll};
 use vicinal_files::ChunkSize;
 use vicinal_sources::Error;
 use vicinal_sources::postgres::{Cursor, Key, Page, Reads};
-use vicinal_terminal::{output, way_back};
+use vicinal_terminal::{output, way_back::WayBack};
 
 /// The pages that are written at once. No two of them share a row.
 const IN_FLIGHT: usize = 4;
@@ -150,8 +150,9 @@ impl Copy {
         writer.fillings.iter().for_each(|filling| filling.add_unlisted());
         if ours > 0 && !writer.is_check && self.reads.after(&mut Cursor::default())?.is_none() {
             writer.remember("true".into()).await?;
+            let way_back = WayBack::ask(collection).await;
             let positions = collection.delete_where("true").await?.positions;
-            let flags = way_back::write_flags(collection, &positions).await;
+            let flags = way_back.write_flags(&positions);
             output::note(format_args!(
                 "the table is empty, so all {ours} rows are deleted; to take it back: vicinal undo -c {} {flags}",
                 collection.name()

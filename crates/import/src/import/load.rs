@@ -14,7 +14,7 @@ use vicinal_client::{Client, Collection, FlushUntil, vector_type};
 use vicinal_files::{Batch, Chunk, ChunkSize, FileError, Layout, Reader, Source};
 use vicinal_terminal::connection::Target;
 use vicinal_terminal::failure::Failure;
-use vicinal_terminal::{indexing, output, way_back};
+use vicinal_terminal::{indexing, output, way_back::WayBack};
 use vicinal_types::{Clock as _, SystemClock, limits};
 
 /// Chunks that the reader is ahead of the writer.
@@ -57,12 +57,12 @@ pub(super) async fn load_undoably(
     }
     // A new collection has no feed, nor has a server without a past. The load reports other failures.
     let before = client.collection(name).changes().next_page().await.ok();
+    let way_back = WayBack::ask(&client.collection(name)).await;
     client.record_writes();
     let loaded = load(client, name, source, options).await;
     let positions = client.take_recorded_writes();
     let Some(before) = before else { return loaded };
-    let advice =
-        way_back::short(target, &client.collection(name), &positions, before.time_us).await;
+    let advice = way_back.short(target, &positions, before.time_us);
     let Some(advice) = advice else { return loaded };
     let loaded = loaded.map_err(|failure| Failure::new(format!("{failure}; {advice}")))?;
     if loaded.rows + loaded.replaced + loaded.updated + loaded.pending > 0 {

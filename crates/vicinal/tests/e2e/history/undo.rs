@@ -135,8 +135,11 @@ fn an_update_in_parts_goes_on_after_a_signal_and_is_undone_as_a_whole() {
     assert!(refusal.contains("belongs to an update with another"), "{refusal}");
     let again = format!("{line} --in-parts --continue {}", word.expect(&said));
     let said = desk.says(&again, &["197,000"]);
+    assert!(!said.contains("without --continue"), "{said}");
     assert_eq!(changed().trim(), "197000");
     assert!(paste(&desk.server, &said).contains("197,000 rows restored"), "{said}");
+    assert_eq!(changed().trim(), "0");
+    desk.says(&again, &["197,000 of these rows were undone", "without --continue"]);
     assert_eq!(changed().trim(), "0");
 }
 

@@ -62,7 +62,7 @@ impl Cursor {
         match cursor {
             Some(cursor) if cursor.question == question => Ok(cursor),
             Some(_) => Err(Error::invalid(
-                "the cursor belongs to an update with another collection, filter, key or values; repeat those, or leave it out to start over",
+                "the cursor belongs to an update with another collection, filter, tenant or values; repeat those, or leave it out to start over",
             )),
             None => Err(Error::invalid(
                 "the cursor is not one that an update returned; leave it out to start over",
