@@ -59,13 +59,17 @@ class Run:
         self.name, self.new = files.folder.name, servers[0]
         # The CPU µs and the recall of each search.
         self.own: dict[str, tuple[float, float]] = {}
+        # Until the rows were indexed, for each server.
+        self.load_seconds: list[float] = []
 
     def load(self) -> None:
         titles = ["s until indexed", "CPU s until merged", "resident MB", "at the peak"]
         head(f"{self.name}: the load", "program", *titles)
         for server, name in zip(self.servers, ["VICINAL", "OLD"], strict=False):
             say(f"loading {self.name} into {name}")
-            times = [f"{seconds:.1f}" for seconds in server.load(server.import_words("sealed"))]
+            seconds = server.load(server.import_words("sealed"))
+            self.load_seconds.append(seconds[0])
+            times = [f"{of:.1f}" for of in seconds]
             row(name, *times, *(f"{server.megabytes(of):,.0f}" for of in ("VmRSS", "VmHWM")))
 
     def plain(self) -> None:
@@ -148,6 +152,10 @@ class Run:
                 short = f", recall {recall:.2f}" if recall < 0.95 else ""
                 cells.append(f"{cpu_us:,.0f} ({cpu_us / own:.1f}{short})")
             row(case, *cells)
+        head(f"{self.name}: the peers' loads", "peer", "s until indexed", "Vicinal's ÷ that")
+        for name in filter(lambda name: PEERS[name] in found, names):
+            seconds = float((self.files.folder / f"{name}.seconds").read_text())
+            row(PEERS[name], f"{seconds:.1f}", f"{self.load_seconds[0] / seconds:.2f}")
         plot(found, self.name, self.files.folder / "peers.svg")
 
 

@@ -2,6 +2,7 @@
 
 Each peer has a graph of m 16, and its own indexes on the filtered fields if it has such. One client searches with
 more and more effort until the recall is 0.95. The CPU time there, and the recall, go to NAME.json.
+The seconds until all rows were indexed go to NAME.seconds. They include making the peer's input in Python.
 """
 
 import json
@@ -331,10 +332,13 @@ def main() -> None:
     name, files = sys.argv[1], Files(Path(sys.argv[2]))
     base, growing = (np.load(files.folder / f"{state}.npy") for state in ("sealed", "growing"))
     start = {"qdrant": qdrant, "milvus": milvus, "pgvector": pgvector, "redis": vector_set}[name]
+    rows = Rows(len(base) + len(growing))
+    began = time.monotonic()
     with (
         tempfile.TemporaryDirectory() as folder,
-        start(Path(folder), base, Rows(len(base) + len(growing)), files.metric) as peer,
+        start(Path(folder), base, rows, files.metric) as peer,
     ):
+        (files.folder / f"{name}.seconds").write_text(str(time.monotonic() - began))
         found = {case.name: measure(peer, files, case) for case in UNFILTERED + FILTERED}
     (files.folder / f"{name}.json").write_text(json.dumps(found))
 

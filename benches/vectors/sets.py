@@ -53,15 +53,19 @@ def shipped(path: str, package: str) -> Path:
     return Path(path)
 
 
-def words(model: str, count: int | None = 60_000) -> Array:
-    """Distinct rows of a model's table of word embeddings."""
+def word_table(model: str) -> Array:
     from huggingface_hub import hf_hub_download
     from safetensors import safe_open
 
     with safe_open(hf_hub_download(model, "model.safetensors"), "np") as tensors:
         names = tensors.keys()
         name = next(n for n in names if n.endswith(("word_embeddings.weight", "wte.weight")))
-        table = shuffled(tensors.get_tensor(name), count).astype("f4")
+        return tensors.get_tensor(name)
+
+
+def words(model: str, count: int | None = 60_000) -> Array:
+    """Distinct rows of a model's table of word embeddings."""
+    table = shuffled(word_table(model), count).astype("f4")
     return np.array(list({row.tobytes(): row for row in table if row.any()}.values()))
 
 
@@ -189,7 +193,40 @@ def given(base: str, queries: str) -> tuple[Array, Array, Array]:
     return rows[:-TUNING], np.load(folder / queries), rows[-TUNING:]
 
 
+def word_means(model: str, texts: list[str]) -> Array:
+    """Each text as the mean of its word embeddings, in which rare words weigh more (Arora and others, 2017)."""
+    from huggingface_hub import hf_hub_download
+    from tokenizers import Tokenizer
+
+    tokenizer = Tokenizer.from_file(hf_hub_download(model, "tokenizer.json"))
+    tokenizer.truncation = tokenizer.padding = None
+    compiled = tokenizer.compile()
+    encoded = [compiled.encode(text).ids for text in texts]
+    table = word_table(model).astype("f4")
+    counts = np.bincount(np.concatenate(encoded), minlength=len(table))
+    table *= (1 / (1 + 1_000 * counts / counts.sum()))[:, None]
+    return unit(np.array([table[ids].sum(0) for ids in encoded]))
+
+
+def joined(*models: str) -> tuple[Array, Array, Array]:
+    """The texts of wordnet384. Each has its vector from there, and behind it those of other models."""
+    import pyarrow.parquet as pq
+
+    folder = datasets(WORDNET)
+    rows = pq.read_table(folder / "wordnet384.rows.parquet").to_pydict()
+    texts = [f"{word}: {gloss}" for word, gloss in zip(rows["word"], rows["gloss"], strict=True)]
+    parts = [np.load(folder / WORDNET), *(word_means(model, texts) for model in models)]
+    return split(unit(np.hstack(parts, dtype="f4")))
+
+
 WORDNET = "wordnet384.base.f16.npy"
+JOINED = ("intfloat/e5-small-v2", "google-bert/bert-base-cased")
+JOINED_LONG = (
+    "intfloat/e5-small-v2",
+    "openai-community/gpt2",
+    "FacebookAI/roberta-base",
+    "distilbert/distilbert-base-uncased",
+)
 SETS = {
     "bert": Set("ip", "A", lambda: split(unit(words("google-bert/bert-base-cased")))),
     "gpt2": Set("ip", "B", lambda: split(unit(words("openai-community/gpt2", 31_500)))),
@@ -213,7 +250,9 @@ SETS = {
     ),
     "sift1m": Set("l2", "B", lambda: given("sift1m.base.u8.npy", "sift1m.query.u8.npy")),
     "four-models": Set("l2", "B", four_models),
-    # These two do not fit into the last cache.
+    # These do not fit into the last cache.
+    "joined1536": Set("ip", "A", lambda: joined(*JOINED)),
+    "joined3072": Set("ip", "B", lambda: joined(*JOINED_LONG)),
     "xlmr250k": Set("ip", "B", lambda: split(unit(words("FacebookAI/xlm-roberta-base", None)))),
     "tokens600k": Set("ip", "B", token_vectors),
 }
