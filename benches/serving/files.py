@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
-from rows import KINDS, Floats, Kind, Mask, Rows, Values, draw, truths
+from rows import KINDS, SHARES, Floats, Kind, Mask, Rows, Values, draw, truths
 
 # Rows that are held out: queries to warm up with, and as many to measure with.
 QUERIES = 2_000
@@ -15,7 +15,7 @@ JUDGED, JUDGED_FILTERED = 1_000, 300
 # The values of a filter. A round has fewer requests.
 VALUES = 30_000
 METRICS = {"sift1m": "l2", "wordnet384": "cosine", "xlmr": "cosine"}
-METRICS |= {"xlmr250k": "cosine", "tokens600k": "cosine"}
+METRICS |= {"xlmr250k": "cosine", "tokens600k": "cosine", "joined1536": "cosine"}
 
 
 @dataclass(frozen=True)
@@ -32,6 +32,7 @@ PLAIN = Case("k 10")
 UNFILTERED = [Case("k 1", 1), PLAIN, Case("k 100", 100)]
 UNFILTERED.append(Case("k 10, two columns", columns=("tenant", "meta")))
 FILTERED = [Case(kind.name, kind=kind) for kind in KINDS[1:]]
+SCATTERED = [Case(kind.name, kind=kind) for kind in SHARES]
 
 
 class Files:
@@ -66,18 +67,19 @@ class Files:
 
     def make(self) -> None:
         """Makes all files, unless they are there."""
-        if self.truth(KINDS[-1], "growing").exists():
+        kinds = KINDS + SHARES
+        if self.truth(kinds[-1], "growing").exists():
             return
         self.make_vectors()
         base, queries = self.vectors(), np.load(self.folder / "queries.npy")
         rows, sealed = Rows(len(base)), len(base) - len(base) // 20
         for state, some in [("sealed", range(sealed)), ("growing", range(sealed, len(base)))]:
             rows.write(self.folder / f"{state}.parquet", some)
-        masks = [self.write_values(kind, rows) for kind in KINDS]
+        masks = [self.write_values(kind, rows) for kind in kinds]
         for state, count in [("sealed", sealed), ("growing", len(base))]:
             found = truths(base[:count], queries[:JUDGED], self.metric, masks[:1], 100)
             found += truths(base[:count], queries[:JUDGED_FILTERED], self.metric, masks[1:], 10)
-            for kind, truth in zip(KINDS, found, strict=True):
+            for kind, truth in zip(kinds, found, strict=True):
                 filled = np.pad(truth, ((0, QUERIES - len(truth)), (0, 0)), constant_values=-1)
                 np.save(self.truth(kind, state), filled)
 

@@ -10,12 +10,12 @@ from pathlib import Path
 from statistics import median, quantiles
 
 import recalls
-from files import FILTERED, METRICS, PLAIN, UNFILTERED, Case, Files
+from files import FILTERED, METRICS, PLAIN, SCATTERED, UNFILTERED, Case, Files
 from server import Report, Server
 
 CPU = "server_cpu_us_per_query"
-PARTS = ["plain", "filters", "writes", "growing", "qdrant", "milvus", "pgvector", "redis"]
 PEERS = {"qdrant": "Qdrant's engine", "milvus": "Milvus", "pgvector": "pgvector", "redis": "Redis"}
+PARTS = ["plain", "filters", "scattered", "writes", "growing", *PEERS]
 ROUND_SECONDS = 2
 
 
@@ -90,11 +90,11 @@ class Run:
             row(case.name, *figures(rounds[0]), *(cell for cells in old for cell in cells))
             self.own[case.name] = middle(rounds[0], CPU), middle(rounds[0], "recall")
 
-    def filters(self, state: str, warm_seconds: float) -> None:
+    def filters(self, cases: list[Case], state: str, warm_seconds: float) -> None:
         """Each round has all filters, and a search without one."""
-        for case in FILTERED:
-            self.new.search(case, warm_seconds / len(FILTERED), "warm")
-        rounds: dict[Case, list[Report]] = {case: [] for case in [PLAIN, *FILTERED]}
+        for case in cases:
+            self.new.search(case, warm_seconds / len(cases), "warm")
+        rounds: dict[Case, list[Report]] = {case: [] for case in [PLAIN, *cases]}
         for _ in range(self.options.rounds):
             for case, reports in rounds.items():
                 reports.append(self.new.search(case, ROUND_SECONDS, "queries", state))
@@ -106,7 +106,7 @@ class Run:
         for case, reports in rounds.items():
             old = [f"{it.slow_search(case, ROUND_SECONDS)[CPU]:,.0f}" for it in olds]
             row(case.name, *figures(reports), ratio(reports, rounds[PLAIN]), *old)
-            if state == "sealed":
+            if state == "sealed" and case not in SCATTERED:
                 self.own.setdefault(case.name, (middle(reports, CPU), middle(reports, "recall")))
 
     def writes(self) -> None:
@@ -129,7 +129,7 @@ class Run:
 
     def growing(self) -> None:
         self.new.run(self.new.program, *self.new.import_words("growing"))
-        self.filters("growing", self.options.warm / 4)
+        self.filters(FILTERED, "growing", self.options.warm / 4)
 
     def peers(self, names: list[str]) -> None:
         from plot import plot
@@ -173,7 +173,9 @@ def measure(options: argparse.Namespace, files: Files) -> None:
         if "plain" in options.parts:
             run.plain()
         if "filters" in options.parts:
-            run.filters("sealed", options.warm)
+            run.filters(FILTERED, "sealed", options.warm)
+        if "scattered" in options.parts:
+            run.filters(SCATTERED, "sealed", options.warm)
         if "writes" in options.parts:
             run.writes()
         if "growing" in options.parts:

@@ -90,10 +90,6 @@ def stamp(random: np.random.Generator, rows: Rows) -> Values:
     return {"s": int(random.integers(rows.count * 9 // 10))}
 
 
-def groups(random: np.random.Generator, _: Rows) -> Values:
-    return {"g": [f"group {it}" for it in random.choice(GROUPS, 20, replace=False)]}
-
-
 def author(random: np.random.Generator, _: Rows) -> Values:
     return {"a": f"author {random.integers(AUTHORS)}", "y": int(random.choice(YEARS))}
 
@@ -103,6 +99,19 @@ def readable(rows: Rows, values: Values) -> Mask:
     return is_member[rows.readers[:, 0]] | is_member[rows.readers[:, 1]]
 
 
+def readers(name: str, count: int) -> Kind:
+    """The rows that a member of so many groups may read."""
+
+    def groups(random: np.random.Generator, _: Rows) -> Values:
+        return {"g": [f"group {it}" for it in random.choice(GROUPS, count, replace=False)]}
+
+    return Kind(name, "contains_any(readers, {g})", groups, readable)
+
+
+# A row has two groups, so it fails only if both do.
+SHARES = [
+    readers(f"{1 - (1 - count / GROUPS) ** 2:.0%} pass", count) for count in (3, 5, 8, 13, 26, 67)
+]
 KINDS = [
     Kind("none", "", lambda _, __: {}, lambda rows, _: np.ones(rows.count, bool)),
     Kind("tenant", "tenant = {t}", tenant, lambda rows, it: rows.tenant == number(it["t"])),
@@ -113,12 +122,7 @@ KINDS = [
         lambda random, rows: tenant(random, rows) | stamp(random, rows),
         lambda rows, it: (rows.tenant == number(it["t"])) & (rows.stamp > it["s"]),
     ),
-    Kind(
-        "readers",
-        "contains_any(readers, {g})",
-        groups,
-        readable,
-    ),
+    readers("readers", 20),
     Kind(
         "not ids",
         "id not in {ids}",
