@@ -143,6 +143,33 @@ def test_an_update_in_parts_is_interrupted_goes_on_and_is_undone(db: Database) -
     assert points.undo(updated)["restored"] == points.count("n = 1") == 70_000
 
 
+@pytest.mark.parametrize("shards", [1, 3])
+@pytest.mark.parametrize(("filter", "stays"), [("n = 1", False), ("n > 0", True)])
+@pytest.mark.parametrize("deleted", [0, 7_000])
+def test_going_on_from_an_old_cursor_finds_the_parts_that_were_written_since(
+    db: Database, shards: int, filter: str, stays: bool, deleted: int
+) -> None:
+    points = db.create("a", vector=Vector(1, "l2", index="flat"), columns={"n": int}, shards=shards)
+    points.insert({"id": range(70_000), "vector": np.ones((70_000, 1)), "n": [1] * 70_000})
+    told: list[UpdatedParts] = []
+
+    def stop(done: UpdatedParts) -> None:
+        told.append(done)
+        if done.updated > 40_000:
+            raise KeyError
+
+    with pytest.raises(KeyError):
+        points.update_where(filter, {"n": 2}, in_parts=True, on_part=stop)
+    # This moves the ends of all later ranges.
+    points.delete(filter=f"id < {deleted}")
+    old = next(done for done in told if done.updated)
+    updated = points.update_where(filter, {"n": 2}, in_parts=True, after=old)
+    assert points.count("n = 2") == 70_000 - deleted <= updated
+    assert updated <= 70_000 or (stays and deleted)
+    points.undo(updated)
+    assert points.count("n = 1") == 70_000 - deleted
+
+
 def test_a_load_can_have_more_bytes_than_a_request(
     db: Database, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -151,6 +151,7 @@ pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{
     Copies, DeviceFigures, DeviceOptions, ErasureScope, FileRole, JobKind, Jobs, Missing,
     RecallDrift, Selection, Space, Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
+    is_reused_id,
 };
 pub use vicinal_storage::taken_bytes;
 pub use vicinal_text::{Analyser, Language, Lexicon, Reading};

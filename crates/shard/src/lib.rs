@@ -48,4 +48,6 @@ pub use shard::{
     take_splits, with_copied_packs, write_empty_manifest,
 };
 pub use transfers::{FileInfo, Transfers};
-pub use write::{Copies, Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};
+pub use write::{
+    Copies, Missing, Selection, Update, UpsertCondition, Write, WriteOutcome, is_reused_id,
+};

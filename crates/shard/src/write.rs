@@ -2,7 +2,18 @@
 
 use arrow_array::ArrayRef;
 use vicinal_filter::RowFilter;
-use vicinal_types::{Bitmap, ColumnId, Ids, RowBatch, ShardId, SlotRange, VectorInput};
+use vicinal_types::{
+    Bitmap, ColumnId, Error, ErrorKind, Ids, RowBatch, ShardId, SlotRange, VectorInput,
+};
+
+/// Why a write is refused whose request id has come with another digest.
+pub(crate) const REUSED_ID: &str = "the request id or Idempotency-Key was used for another write before, so this one is refused; use a new one for each write";
+
+/// Whether a write was refused because another one had its request id. A refusal comes from the shard's
+/// leader as a kind and a text, also from earlier releases.
+pub fn is_reused_id(error: &Error) -> bool {
+    error.kind() == ErrorKind::Invalid && error.message().contains(REUSED_ID)
+}
 
 /// A write to one collection.
 #[derive(Clone, Debug)]

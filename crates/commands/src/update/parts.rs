@@ -159,7 +159,7 @@ pub(crate) async fn doubt_after_a_pause(
     match output::spinning("checking the earlier parts", trial).await {
         Ok(trial) if trial.restored >= done.updated => None,
         Ok(trial) => Some(format!(
-            "warning: {} of these rows were undone or changed since their part was written; {WAY_OUT}",
+            "warning: {} of these rows were undone, changed or deleted since their part was written; {WAY_OUT}",
             output::count(done.updated - trial.restored)
         )),
         // Writers lack the right, and a server may keep no past.

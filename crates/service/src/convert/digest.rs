@@ -15,6 +15,9 @@ use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 pub(crate) struct Digest(Option<u64>);
 
 impl Digest {
+    /// With this, a write gets the outcome of whichever had its id before.
+    pub(crate) const NONE: Self = Self(None);
+
     /// Begins with the kind of a write.
     pub(crate) fn of(kind: &str, options: Option<&v1::WriteOptions>) -> Self {
         Self(options.filter(|options| !options.request_id.is_empty()).map(|_| 0))

@@ -209,6 +209,21 @@ async fn tenants() -> (Guarded, Vec<String>) {
 }
 
 #[tokio::test]
+async fn an_update_in_parts_goes_on_only_under_its_own_rule() {
+    let (it, keys) = tenants().await;
+    let parts = async |key: &str| {
+        let docs = it.with_key(key).await.collection("docs");
+        docs.update_where("year >= 0").column("year", vec![7_i64]).in_parts()
+    };
+    let mut begun = parts(&keys[0]).await;
+    begun.next_part().await.unwrap();
+    let cursor = begun.cursor().to_vec();
+    let refusal = parts(&keys[1]).await.continuing(cursor.clone()).send().await.unwrap_err();
+    assert!(refusal.to_string().contains("another row rule"), "{refusal}");
+    parts(&keys[0]).await.continuing(cursor).send().await.unwrap();
+}
+
+#[tokio::test]
 async fn random_rules_act_like_a_collection_of_the_permitted_rows() {
     let cases: usize = std::env::var("VICINAL_RULE_CASES").map_or(200, |it| it.parse().unwrap());
     let mut changed_rows = [0; 8];

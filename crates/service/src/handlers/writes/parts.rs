@@ -3,6 +3,9 @@
 //! A part is a range in the order of a scroll. Each call finds the rows of its range, updates those that still pass,
 //! and fixes the next range in its cursor. The cursor also gives the write its request id. So a repeated call gets
 //! the outcome of the first attempt, which has covered the same range.
+//!
+//! A caller may also come back with an older cursor. Its next ranges then differ from those that were written,
+//! since other rows pass by now. Each of its calls gets the outcome of one such write, and stays in its place.
 
 mod cursor;
 
@@ -15,6 +18,7 @@ use std::sync::{Arc, OnceLock};
 use vicinal_api::v1;
 use vicinal_engine::{
     Collection, CollectionHandle, IdRef, NameRef, Selection, Update, Write, WriteOutcome,
+    is_reused_id,
 };
 use vicinal_filter::{Expression, Filter, Parameters, RowFilter, Value};
 use vicinal_gate::{Call, Rpc};
@@ -58,7 +62,8 @@ impl Service {
         self.admit_change(call, &collection.database)?;
         let question = Digest::always("update in parts").filter(Some(filter));
         let question = question.columns(&request.columns).message(request.key.as_ref());
-        let question = question.texts(&[collection.id.to_string()]).value();
+        let rule = collection.row_rule().map(RowFilter::key);
+        let question = question.texts(&[collection.id.to_string()]).texts(rule.as_slice()).value();
         let cursor = match &request.cursor[..] {
             [] => Cursor::first(question, self.local.clock.unix_micros(), part_rows(&collection)),
             bytes => Cursor::read(bytes, question)?,
@@ -80,8 +85,14 @@ impl Service {
         }
         names.retain(|name| cursor.has(*name));
         let partial = Arc::new(OnceLock::new());
-        match self.write_part(&updating, &cursor, &names, &partial).await {
+        let range = Digest::always("part of an update").message(Some(&cursor));
+        match self.write_part(&updating, &cursor, range, &names, &partial).await {
             Ok(outcome) => self.answer_part(&updating, outcome, cursor.following()).await,
+            Err(error) if is_reused_id(&error) => {
+                let outcome =
+                    self.write_part(&updating, &cursor, Digest::NONE, &[], &partial).await?;
+                self.answer_part(&updating, outcome, Some(cursor.again())).await
+            }
             Err(error) if is_too_large(&error) && names.len() > 1 => {
                 let outcome = partial.get().cloned().unwrap_or_default();
                 self.answer_part(&updating, outcome, Some(cursor.halved(names.len()))).await
@@ -138,13 +149,13 @@ impl Service {
         &self,
         Updating { call, collection, request, filter }: &Updating<'_>,
         cursor: &Cursor,
+        digest: Digest,
         names: &[NameRef<'_>],
         partial: &Arc<OnceLock<WriteOutcome>>,
     ) -> Result<WriteOutcome> {
         let rows = Selection::Where(named(collection, names)?.and(filter)?);
         let request_id = cursor.request_id().0.to_vec();
         let options = v1::WriteOptions { request_id, timeout_ms: timeout_ms(request) };
-        let digest = Digest::of("part of an update", Some(&options));
         let (database, name) = (request.database.clone(), request.collection.clone());
         let place = Place::new(database, name, request.filter.as_ref(), digest);
         let place = Place { partial: Some(Arc::clone(partial)), ..place };

@@ -10,7 +10,7 @@
 //! that were left out (4), those places (4 each). Section 2, version 1, has the digest of
 //! each outcome's request (4), or zero. It may be missing, and older releases ignore it.
 
-use crate::write::WriteOutcome;
+use crate::write::{REUSED_ID, WriteOutcome};
 use std::collections::{HashMap, VecDeque};
 use std::num::NonZeroU32;
 use std::path::Path;
@@ -85,8 +85,7 @@ impl RequestWindow {
         if first.zip(digest).is_none_or(|(first, digest)| first == digest) {
             return Ok(());
         }
-        let reason = "the request id or Idempotency-Key was used for another write before, so this one is refused; use a new one for each write";
-        Err((ErrorKind::Invalid, reason.to_owned()))
+        Err((ErrorKind::Invalid, REUSED_ID.to_owned()))
     }
 
     fn outcome(&self, request: RequestId) -> Option<&Outcome> {

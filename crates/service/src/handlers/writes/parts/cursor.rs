@@ -11,10 +11,10 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 /// The range of one part.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Cursor {
-    /// A hash of the collection, the filter, the key and the values.
+    /// A hash of the collection, the filter, the key, the values and the row rule.
     #[prost(fixed64, tag = "1")]
     question: u64,
-    /// Tells the update from an equal one. It changes with each part.
+    /// Tells the update from an equal one. It goes up by one after each write.
     #[prost(fixed64, tag = "2")]
     nonce: u64,
     /// The value of `now()`.
@@ -62,7 +62,7 @@ impl Cursor {
         match cursor {
             Some(cursor) if cursor.question == question => Ok(cursor),
             Some(_) => Err(Error::invalid(
-                "the cursor belongs to an update with another collection, filter, tenant or values; repeat those, or leave it out to start over",
+                "the cursor belongs to an update with another collection, filter, tenant or values, or under another row rule; repeat those, or leave it out to start over",
             )),
             None => Err(Error::invalid(
                 "the cursor is not one that an update returned; leave it out to start over",
@@ -76,8 +76,10 @@ impl Cursor {
         bytes
     }
 
+    /// It does not depend on the range, so a run from an old cursor meets the ids of all later writes.
     pub(super) fn request_id(&self) -> RequestId {
-        RequestId(xxh3_128(&self.encode_to_vec()).to_le_bytes())
+        let both = [self.question, self.nonce].map(u64::to_le_bytes);
+        RequestId(xxh3_128(both.as_flattened()).to_le_bytes())
     }
 
     /// The same part with the end of a scroll's page.
@@ -90,7 +92,6 @@ impl Cursor {
             }),
         };
         Self {
-            nonce: self.nonce.wrapping_add(1),
             behind: behind.to_vec(),
             last_id: last.map(|name| value(name.id)),
             last_key: last.and_then(|name| name.key).map(value),
@@ -98,16 +99,21 @@ impl Cursor {
         }
     }
 
+    /// A part from the same place, for the next write.
+    pub(super) fn again(self) -> Self {
+        Self { nonce: self.nonce.wrapping_add(1), ..self }
+    }
+
     /// The part behind it, whose end is still to be fixed. None after the last.
     pub(super) fn following(self) -> Option<Self> {
-        (!self.behind.is_empty()).then(|| Self { after: self.behind.clone(), ..self })
+        (!self.behind.is_empty()).then(|| Self { after: self.behind.clone(), ..self.again() })
     }
 
     /// A part from the same place with half of so many rows.
     pub(super) fn halved(self, rows: usize) -> Self {
         Self {
             rows: u32::try_from(rows).map_or(self.rows, |rows| rows.min(self.rows)).div_ceil(2),
-            ..self
+            ..self.again()
         }
     }
 
