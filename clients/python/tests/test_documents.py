@@ -4,14 +4,16 @@ import json
 import re
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import cross_encoder
 import pytest
 from wheels import grpc_address
 
 import vicinal
-from vicinal import Database, Folder, InvalidArgument, _local
+from vicinal import Collection, Database, Folder, InvalidArgument, _local
 from vicinal.onnx import Model, Reranker
 
 NAME = "Xenova/all-MiniLM-L6-v2"
@@ -74,6 +76,97 @@ def test_a_second_import_writes_only_what_has_changed(db: Database, folder: Path
     with pytest.raises(InvalidArgument, match=r"old\.txt.*encoding"):
         notes.import_folder(folder)
     assert notes.import_folder(Folder(folder, encoding="cp1252")).added == 1
+
+
+# Each letter is a section of its file.
+Files = dict[str, str]
+Import = Callable[[Database, Folder], None]
+
+
+def imported_by_command(db: Database, folder: Folder) -> None:
+    flags = ["--prefix", folder.prefix] if folder.prefix else []
+    flags += ["--delete-most"] * folder.delete_most
+    line = [_local.program(), "import", "-c", "docs", str(folder.path), *flags]
+    line += ["--address", grpc_address(db)]
+    done = subprocess.run(line, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise InvalidArgument(done.stderr)
+
+
+def imported_by_python(db: Database, folder: Folder) -> None:
+    db.collection("docs").import_folder(folder)
+
+
+def filled(path: Path, files: Files) -> Path:
+    path.mkdir(parents=True)
+    for name, sections in files.items():
+        (path / f"{name}.md").write_text("".join(f"# {it}\n\nOn {it}.\n\n" for it in sections))
+    return path
+
+
+def rows_of(docs: Collection, *columns: str) -> list[tuple[Any, ...]]:
+    pages = docs.scroll(columns=list(columns))
+    return sorted(tuple(row[name] for name in columns) for page in pages for row in page)
+
+
+BOTH = pytest.mark.parametrize("imported", [imported_by_command, imported_by_python])
+
+
+@BOTH
+@pytest.mark.parametrize(
+    ("first", "second", "is_refused"),
+    [
+        ({"api": "a"}, {"web": "b"}, True),
+        ({"index": "a", "api": "b"}, {"index": "c", "web": "d"}, True),
+        ({"a": "a", "b": "b", "c": "c"}, {"a": "x", "b": "y", "c": "z"}, True),
+        ({"small": "a", "other": "b", "large": "cde"}, {"small": "a", "other": "b"}, True),
+        ({"index": "a", "readme": "b"}, {"index": "x", "readme": "y", "c": "c"}, True),
+        ({"a": "a", "b": "b"}, {"a": "", "b": ""}, True),
+        ({"a": "a", "b": "b"}, {"a": "a", "b": "b"}, False),
+        ({"a": "a", "b": "b"}, {"a": "a"}, False),
+        ({"a": "a", "b": "b"}, {"a": "x", "b": "y"}, False),
+        ({"a": "a"}, {"a": "x", "c": "c", "d": "d"}, False),
+        ({"a": "ab", "b": "cd", "c": "ef"}, {"a": "a", "b": "c", "c": "e"}, False),
+    ],
+)
+def test_another_folder_of_the_same_name_deletes_most_rows_only_if_asked(
+    db: Database, tmp_path: Path, imported: Import, first: Files, second: Files, is_refused: bool
+) -> None:
+    def rows(name: str, files: Files) -> list[tuple[str, str]]:
+        return [(f"{name}/{file}.md", it) for file, sections in files.items() for it in sections]
+
+    docs = db.create("docs", Folder(filled(tmp_path / "api/docs", first)))
+    other, beside = Folder(filled(tmp_path / "web/docs", second)), []
+    if is_refused:
+        with pytest.raises(InvalidArgument, match=r"nothing was changed.*prefix.*delete.most"):
+            imported(db, other)
+        with pytest.raises(InvalidArgument, match="without a slash"):
+            imported(db, other._replace(prefix="web/docs"))
+        imported(db, other._replace(prefix="web-docs/"))
+        beside = rows("web-docs", second)
+        assert rows_of(docs, "path", "heading") == sorted(rows("docs", first) + beside)
+    imported(db, other._replace(delete_most=is_refused))
+    assert rows_of(docs, "path", "heading") == sorted(rows("docs", second) + beside)
+
+
+@BOTH
+@pytest.mark.parametrize("shard_key", [None, "path", "folder"])
+def test_unchanged_chunks_keep_the_columns_of_the_user(
+    db: Database, tmp_path: Path, imported: Import, shard_key: str | None
+) -> None:
+    folder = Folder(filled(tmp_path / "docs", {"a": "abc"}))
+    file = tmp_path / "docs/a.md"
+    keyed: dict[str, Any] = {"shard_key": shard_key} if shard_key else {}
+    docs = db.create("docs", folder, columns={"team": str | None}, shards=2, **keyed)
+    docs.update_where("path = 'docs/a.md' and folder = 'docs'", {"team": "billing"})
+    text = file.read_text().replace("On b.", "Much more on b.")
+    file.write_text(text)
+    imported(db, folder)
+    assert rows_of(docs, "text", "team", "start") == [
+        (it, team, text.index(it))
+        for it, team in [("Much more on b.", None), ("On a.", "billing"), ("On c.", "billing")]
+    ]
+    assert docs.import_folder(folder).unchanged == 1
 
 
 def test_the_command_makes_the_same_rows(db: Database, folder: Path) -> None:

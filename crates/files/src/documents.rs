@@ -21,7 +21,7 @@ const TEXT_BYTES_MAX: u64 = 1 << 30;
 /// The files of a folder and of those below it. Hidden ones are left out.
 #[derive(Debug)]
 pub struct Folder {
-    /// Its own name, with which the names of its documents begin.
+    /// The names of its documents begin with it.
     pub name: String,
     /// In the order of their paths.
     pub documents: Vec<Document>,
@@ -41,19 +41,15 @@ pub struct Document {
 }
 
 impl Folder {
-    /// Lists a folder.
+    /// Lists a folder. `name` takes the place of its own.
     ///
     /// # Errors
     /// If a part of it cannot be read. Its documents would otherwise seem gone.
-    pub fn list(path: &Path) -> Result<Self> {
+    pub fn list(path: &Path, name: Option<&str>) -> Result<Self> {
         let whole = path.canonicalize().map_err(|error| FileError(error.to_string()))?;
         // A link keeps its own name, wherever it points.
-        let name = path
-            .file_name()
-            .or(whole.file_name())
-            .unwrap_or_default()
-            .to_string_lossy()
-            .into_owned();
+        let own = path.file_name().or(whole.file_name()).unwrap_or_default().to_string_lossy();
+        let name = name.unwrap_or(&own).to_owned();
         let mut folder = Self { name, documents: Vec::new(), has_tables: false };
         let is_shown = |entry: &DirEntry| {
             entry.depth() == 0 || !entry.file_name().as_encoded_bytes().starts_with(b".")

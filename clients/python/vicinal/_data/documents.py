@@ -74,11 +74,21 @@ class Folder(NamedTuple):
     """As in `chunks`."""
     encoding: str | None = None
     """That of files that are neither in UTF-8 nor in UTF-16."""
+    prefix: str | None = None
+    """The `name` to use instead of the folder's own. It has no slash."""
+    delete_most: bool = False
+    """Whether an import may delete most of the rows that this name has in the collection."""
 
     @property
     def name(self) -> str:
         """With it begins the `path` of each row."""
-        return os.path.basename(os.path.abspath(os.path.expanduser(self.path)))
+        if self.prefix is None:
+            return os.path.basename(os.path.abspath(os.path.expanduser(self.path)))
+        name = self.prefix.rstrip("/")
+        # With a slash in it, another folder could take these rows for its own.
+        if not name or "/" in name:
+            raise InvalidArgument('give one name without a slash, such as prefix="web-docs"')
+        return name
 
 
 def files_of(folder: Folder) -> dict[str, str]:

@@ -3,20 +3,25 @@
 //! The id of a chunk is a hash of its file's name and its text. So the ids and places of the stored chunks say
 //! whether a file has changed, and the server embeds only the chunks that are new.
 
+mod losses;
+mod stored;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
 use serde_json::json;
+use vicinal_client::proto::DescribeCollectionResponse;
 use vicinal_client::{
-    Chunk, Chunker, Client, Code, Collection, CollectionSpec, ElementType, EmbedSpec, Filter,
-    FlushUntil, IdType, Metric, RowId, Rows, ScalarType, TextSpec, Value, VectorSpec,
-    estimated_tokens,
+    Chunk, Chunker, Client, Code, Collection, CollectionSpec, ElementType, EmbedSpec, FlushUntil,
+    IdType, Metric, ScalarType, TextSpec, VectorSpec, estimated_tokens,
 };
 use vicinal_files::{Choices, Document, Folder, read_text};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
+use self::losses::Losses;
+use self::stored::{Change, Places, Store, places_of};
 use super::tiering::TierArgs;
 use crate::file_flags::FileArgs;
 
@@ -48,9 +53,6 @@ const BATCH_CHUNKS: usize = 128;
 /// The feature level of the writes that replace the chunks of a file.
 const REPLACING_LEVEL: u32 = 16;
 
-/// The id and the start of each chunk of a file.
-type Places = BTreeSet<(String, i64)>;
-
 #[derive(Debug, clap::Args)]
 pub(super) struct DocumentArgs {
     /// Take the Markdown and text files of the folders, also if there are others.
@@ -60,6 +62,14 @@ pub(super) struct DocumentArgs {
     /// The most tokens of a chunk, as estimated from its letters [default: 256].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(16..), help_heading = DOCUMENTS)]
     chunk_tokens: Option<u16>,
+
+    /// Begin the paths of the rows with this name instead of the folder's own.
+    #[arg(long, value_name = "NAME", value_parser = parse_prefix, conflicts_with_all = OF_ROWS, help_heading = DOCUMENTS)]
+    prefix: Option<String>,
+
+    /// Go on even if that deletes most of the rows that the folder has in the collection.
+    #[arg(long, conflicts_with_all = OF_ROWS, help_heading = DOCUMENTS)]
+    delete_most: bool,
 }
 
 /// What the flags of the command say.
@@ -84,10 +94,33 @@ struct Counts {
     chunks: u64,
 }
 
+/// A folder beside the chunks that the collection has of it.
+struct Survey<'a> {
+    folder: &'a Folder,
+    stored: BTreeMap<String, Places>,
+    /// The names of the files that need no write.
+    unchanged: BTreeSet<&'a str>,
+}
+
+/// With a slash in it, another folder could take these rows for its own.
+fn parse_prefix(text: &str) -> Result<String, &'static str> {
+    let name = text.trim_end_matches('/');
+    if name.is_empty() || name.contains('/') {
+        return Err("give one name without a slash, such as `web-docs`");
+    }
+    Ok(name.to_owned())
+}
+
 impl DocumentArgs {
     /// The folders, if the arguments are those of documents.
     pub(super) fn folders(&self, args: &FileArgs) -> Result<Option<Vec<Folder>>, Failure> {
-        let is_asked = self.documents || self.chunk_tokens.is_some();
+        let is_asked = self.documents
+            || self.chunk_tokens.is_some()
+            || self.prefix.is_some()
+            || self.delete_most;
+        if self.prefix.is_some() && args.files.len() > 1 {
+            return Err(Failure::new("--prefix names one folder; import each by itself"));
+        }
         if !args.files.iter().all(|path| path.is_dir()) {
             return if is_asked {
                 Err(Failure::new(
@@ -102,10 +135,9 @@ impl DocumentArgs {
             || choices.embed.is_some()
             || choices.id.is_some()
             || !choices.vectors.is_empty();
-        let folders = args
-            .files
-            .iter()
-            .map(|path| Folder::list(path).map_err(|error| Failure::file(path, error)));
+        let folders = args.files.iter().map(|path| {
+            Folder::list(path, self.prefix.as_deref()).map_err(|error| Failure::file(path, error))
+        });
         let folders = match folders.collect::<Result<Vec<_>, _>>() {
             Ok(folders) => folders,
             Err(failure) => return if is_asked { Err(failure) } else { Ok(None) },
@@ -133,7 +165,7 @@ impl DocumentArgs {
         }
         if BTreeSet::from_iter(folders.iter().map(|folder| &folder.name)).len() < folders.len() {
             return Err(Failure::new(
-                "two folders have the same name; import the folder that has both",
+                "two folders have the same name; import the folder that has both, or each with a --prefix of its own",
             ));
         }
         Ok(Some(folders))
@@ -147,13 +179,17 @@ pub(super) fn run(
     form: output::Form,
 ) -> Result<(), Failure> {
     block_on(async {
-        let collection = open(&target.connection.connect_for_load().await?, options).await?;
-        let mut counts = Counts::default();
+        let store = open(&target.connection.connect_for_load().await?, options).await?;
+        let mut surveys = Vec::new();
         for folder in folders {
-            import(&collection, folder, options, &mut counts).await?;
+            surveys.push(survey(&store, folder, options).await?);
+        }
+        let mut counts = Counts::default();
+        for survey in surveys {
+            import(&store, survey, options, &mut counts).await?;
         }
         if options.waits_indexed {
-            collection.flush(FlushUntil::Indexed).await?;
+            store.collection.flush(FlushUntil::Indexed).await?;
         }
         let Counts { added, changed, unchanged, deleted, bad_files, chunks } = counts;
         let all = [
@@ -177,44 +213,11 @@ pub(super) fn run(
 async fn open(
     client: &Client,
     Options { files, spec, tiering, .. }: &Options<'_>,
-) -> Result<Collection, Failure> {
-    let (collection, Choices { text, .. }) = (client.collection(spec.name()), files.choices());
+) -> Result<Store, Failure> {
+    let collection = client.collection(spec.name());
     match collection.describe().await {
         Err(error) if error.code() == Code::NotFound => {}
-        described => {
-            let described = described?;
-            let has_model = |name: &String| {
-                described
-                    .embeddings
-                    .iter()
-                    .flat_map(|of| &of.embed)
-                    .any(|embed| embed.model == *name)
-            };
-            let has_language = |name: &String| {
-                described
-                    .texts
-                    .iter()
-                    .flat_map(|of| &of.indexes)
-                    .any(|index| index.language == *name)
-            };
-            let columns = described.spec.as_ref().map_or(&[][..], |spec| &spec.columns);
-            let difference = if ["path", "folder", "heading", "text", "start"]
-                .iter()
-                .any(|name| columns.iter().all(|of| of.name != *name))
-            {
-                "without the columns of documents: path, folder, heading, text and start"
-            } else if !files.column.embed.iter().all(has_model)
-                || !text.language.iter().all(has_language)
-            {
-                "with another model or language than the flags say"
-            } else {
-                return Ok(collection);
-            };
-            return Err(Failure::new(format!(
-                "collection `{}` exists {difference}; choose another name",
-                spec.name()
-            )));
-        }
+        described => return store_of(described?, collection, files),
     }
     // Only an admin may see the level. For others, the first write is refused.
     let level = client.cluster_status().await.ok().and_then(|status| status.level);
@@ -224,12 +227,49 @@ async fn open(
             level.in_force
         )));
     }
-    client.create(tiering.declare(declaration(spec, files))?).await?;
+    match client.create(tiering.declare(declaration(spec, files))?).await {
+        // Another import has been first.
+        Err(error) if error.code() == Code::AlreadyExists => {
+            return store_of(collection.describe().await?, collection, files);
+        }
+        created => _ = created?,
+    }
     output::note(format_args!(
         "collection `{}` is created, with a row for each chunk",
         collection.name()
     ));
-    Ok(collection)
+    Ok(Store { collection, shard_key: String::new() })
+}
+
+/// A collection that exists, unless it differs from what the flags would declare.
+fn store_of(
+    described: DescribeCollectionResponse,
+    collection: Collection,
+    files: &FileArgs,
+) -> Result<Store, Failure> {
+    let Choices { text, .. } = files.choices();
+    let has_model = |name: &String| {
+        described.embeddings.iter().flat_map(|of| &of.embed).any(|embed| embed.model == *name)
+    };
+    let has_language = |name: &String| {
+        described.texts.iter().flat_map(|of| &of.indexes).any(|index| index.language == *name)
+    };
+    let columns = described.spec.as_ref().map_or(&[][..], |spec| &spec.columns);
+    let difference = if ["path", "folder", "heading", "text", "start"]
+        .iter()
+        .any(|name| columns.iter().all(|of| of.name != *name))
+    {
+        "without the columns of documents: path, folder, heading, text and start"
+    } else if !files.column.embed.iter().all(has_model) || !text.language.iter().all(has_language) {
+        "with another model or language than the flags say"
+    } else {
+        let shard_key = described.scaling.map(|of| of.shard_key).unwrap_or_default();
+        return Ok(Store { collection, shard_key });
+    };
+    Err(Failure::new(format!(
+        "collection `{}` exists {difference}; choose another name",
+        collection.name()
+    )))
 }
 
 fn declaration(spec: &CollectionSpec, files: &FileArgs) -> CollectionSpec {
@@ -254,18 +294,72 @@ fn declaration(spec: &CollectionSpec, files: &FileArgs) -> CollectionSpec {
     spec
 }
 
+/// Compares a folder with its stored files, and refuses to delete most of their rows.
+async fn survey<'a>(
+    store: &Store,
+    folder: &'a Folder,
+    options: &Options<'_>,
+) -> Result<Survey<'a>, Failure> {
+    let stored = store.read(&folder.name).await?;
+    let mut losses = Losses::default();
+    let present = BTreeSet::from_iter(folder.documents.iter().map(|document| &document.name));
+    for (name, places) in &stored {
+        losses.stored.add(places.len());
+        if !present.contains(name) {
+            losses.gone.add(places.len());
+        }
+    }
+    let bar = output::bar(folder.documents.len() as u64, "files compared");
+    let mut unchanged = BTreeSet::new();
+    for document in &folder.documents {
+        bar.inc(1);
+        let Some(known) = stored.get(&document.name) else {
+            losses.new_files += 1;
+            continue;
+        };
+        let places = match chunks_of(document, options) {
+            // It keeps its rows, and the import names it.
+            Err(_) if options.skips_bad => continue,
+            chunks => places_of(&chunks?),
+        };
+        if places == *known {
+            unchanged.insert(&*document.name);
+        } else if places.is_empty() {
+            losses.gone.add(known.len());
+        } else if !places.keys().any(|id| known.contains_key(id)) {
+            losses.rewritten.add(known.len());
+        }
+    }
+    bar.finish_and_clear();
+    if let Some(rows) = losses.most_rows().filter(|_| !options.own.delete_most) {
+        return Err(Failure::new(format!(
+            "nothing was changed, since that would delete {} of the {} rows of `{}/` in collection `{}` (files gone or empty: {}, with a wholly new text: {}); to keep them beside another folder's rows, give that a name of its own with --prefix NAME; to delete them, add --delete-most",
+            output::count(rows),
+            output::count(losses.stored.rows),
+            folder.name,
+            store.collection.name(),
+            output::count(losses.gone.files),
+            output::count(losses.rewritten.files),
+        )));
+    }
+    Ok(Survey { folder, stored, unchanged })
+}
+
 async fn import(
-    collection: &Collection,
-    folder: &Folder,
+    store: &Store,
+    Survey { folder, mut stored, unchanged }: Survey<'_>,
     options: &Options<'_>,
     counts: &mut Counts,
 ) -> Result<(), Failure> {
-    let (mut stored, bar) =
-        (stored(collection, folder).await?, output::bar(folder.documents.len() as u64, "files"));
+    let bar = output::bar(folder.documents.len() as u64, "files");
     let mut batch = Vec::new();
     for document in &folder.documents {
         bar.inc(1);
-        let known = stored.remove(&document.name);
+        let known = stored.remove(&document.name).unwrap_or_default();
+        if unchanged.contains(&*document.name) {
+            counts.unchanged += 1;
+            continue;
+        }
         let chunks = match chunks_of(document, options) {
             Err(failure) if options.skips_bad => {
                 counts.bad_files += 1;
@@ -274,23 +368,22 @@ async fn import(
             }
             chunks => chunks?,
         };
-        let places =
-            Places::from_iter(chunks.iter().map(|chunk| (chunk.id.clone(), start_of(chunk))));
-        if *known.as_ref().unwrap_or(&Places::new()) == places {
+        if known == places_of(&chunks) {
             counts.unchanged += 1;
             continue;
         }
-        *if known.is_some() { &mut counts.changed } else { &mut counts.added } += 1;
+        *if known.is_empty() { &mut counts.added } else { &mut counts.changed } += 1;
         counts.chunks += chunks.len() as u64;
-        batch.push((&*document.name, chunks));
-        if batch.iter().map(|(_, chunks)| chunks.len().max(1)).sum::<usize>() >= BATCH_CHUNKS {
-            replace(collection, &std::mem::take(&mut batch)).await?;
+        batch.push(Change { path: &document.name, chunks, stored: known });
+        if batch.iter().map(|change| change.chunks.len().max(1)).sum::<usize>() >= BATCH_CHUNKS {
+            store.write(&std::mem::take(&mut batch)).await?;
         }
     }
     counts.deleted += stored.len() as u64;
-    batch.extend(stored.keys().map(|name| (&**name, Vec::new())));
+    let gone = stored.keys().map(|path| Change { path, chunks: Vec::new(), stored: Places::new() });
+    batch.extend(gone);
     for some in batch.chunks(BATCH_CHUNKS) {
-        replace(collection, some).await?;
+        store.write(some).await?;
     }
     bar.finish_and_clear();
     Ok(())
@@ -307,57 +400,4 @@ fn chunks_of(
     let Ok(chunks) =
         chunker.cut(&document.name, &text, |text| Ok::<_, Infallible>(estimated_tokens(text)));
     Ok(chunks)
-}
-
-fn start_of(chunk: &Chunk) -> i64 {
-    i64::try_from(chunk.start).expect("a file is shorter")
-}
-
-/// The chunks that the collection has of a folder, by file.
-async fn stored(
-    collection: &Collection,
-    folder: &Folder,
-) -> Result<BTreeMap<String, Places>, Failure> {
-    // `0` follows the slash.
-    let filter = Filter::new("path > {first} and path < {end}");
-    let filter = filter
-        .parameter("first", format!("{}/", folder.name))
-        .parameter("end", format!("{}0", folder.name));
-    let (mut pages, mut all) = (
-        collection.scroll().filter(filter).columns(["path", "start"]),
-        BTreeMap::<_, Places>::new(),
-    );
-    while let Some(rows) = pages.next_page().await? {
-        for row in 0..rows.len() {
-            let (RowId::Str(id), Some(path), Some(Value::Int(start))) =
-                (rows.ids().get(row), rows.text("path", row), rows.value("start", row))
-            else {
-                return Err(Failure::new(format!(
-                    "collection `{}` has other types than documents need; choose another name",
-                    collection.name()
-                )));
-            };
-            all.entry(path.to_owned()).or_default().insert((id, start));
-        }
-    }
-    Ok(all)
-}
-
-/// Puts the chunks of some files in the place of all that they had.
-async fn replace(collection: &Collection, files: &[(&str, Vec<Chunk>)]) -> Result<(), Failure> {
-    let all =
-        || files.iter().flat_map(|(path, chunks)| chunks.iter().map(move |chunk| (*path, chunk)));
-    let rows = Rows::new(Vec::from_iter(all().map(|(_, chunk)| chunk.id.clone())))
-        .column("path", Vec::from_iter(all().map(|(path, _)| path)))
-        .column(
-            "folder",
-            Vec::from_iter(all().map(|(path, _)| path.rsplit_once('/').unwrap_or_default().0)),
-        )
-        .column("heading", Vec::from_iter(all().map(|(_, chunk)| &*chunk.heading)))
-        .column("text", Vec::from_iter(all().map(|(_, chunk)| &*chunk.text)))
-        .column("start", Vec::from_iter(all().map(|(_, chunk)| start_of(chunk))));
-    let filter = Filter::new("path in {paths}")
-        .parameter("paths", Vec::from_iter(files.iter().map(|(path, _)| *path)));
-    collection.replace(filter, rows).await?;
-    Ok(())
 }
