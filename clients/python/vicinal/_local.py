@@ -12,9 +12,9 @@ from collections.abc import Callable, Mapping
 from typing import BinaryIO, Self, Unpack
 
 from ._blocking import Database
+from ._build import IS_PORTABLE
 from ._channel import Channel
 from ._settings import resolve
-from ._wheel import IS_PORTABLE
 from .errors import InvalidArgument, Unavailable
 from .types import ConnectOptions, FilePath
 

@@ -5,8 +5,8 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, get_args
 
+from ._build import IS_PORTABLE
 from ._names import check_keywords
-from ._wheel import IS_PORTABLE
 from .errors import InvalidArgument
 from .types import Balance, ConnectOptions, Consistency, FilePath
 

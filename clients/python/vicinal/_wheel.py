@@ -1,17 +1,13 @@
 """Chooses between the compiled module, which speaks gRPC, and Python code that speaks HTTP."""
 
-import os
-
-# The build puts this file into the portable wheel only.
-_VERSION_FILE = os.path.join(os.path.dirname(__file__), "_portable", "version.txt")
-IS_PORTABLE = os.path.exists(_VERSION_FILE)
+from ._build import IS_PORTABLE, VERSION_FILE
 
 if IS_PORTABLE:
     from ._portable import connect, start_on_loop
     from ._portable.chunker import chunks
     from ._portable.names import column_name
 
-    with open(_VERSION_FILE, encoding="ascii") as _file:
+    with open(VERSION_FILE, encoding="ascii") as _file:
         version = _file.read()
 else:
     from ._compiled import connect, start_on_loop
