@@ -1,11 +1,15 @@
 """One real server for all tests, from the installed wheel."""
 
+import os
 from collections.abc import Iterator
 
 import numpy as np
 import pytest
 
 import vicinal
+
+# Some tests import onnxruntime themselves.
+os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
 
 
 @pytest.fixture(scope="session")

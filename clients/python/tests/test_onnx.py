@@ -1,6 +1,7 @@
 """ONNX models from the hub and from folders."""
 
 import json
+import os
 import pickle
 import re
 import subprocess
@@ -95,6 +96,22 @@ def test_what_cannot_run_is_refused(model: Model, tmp_path: Path) -> None:
         Model(tmp_path)
     with pytest.raises(InvalidArgument, match="module Dense"):
         Model(folder_of(model, tmp_path, {"modules.json": modules("Transformer", "Dense")}))
+
+
+@pytest.mark.parametrize("kind", ["Model", "Reranker"])
+@pytest.mark.parametrize(("chosen", "seen"), [(None, "1"), ("0", "0")])
+def test_telemetry_is_off_before_the_runtime_loads_unless_it_was_chosen(
+    tmp_path: Path, kind: str, chosen: str | None, seen: str
+) -> None:
+    name = "ORT_DISABLE_TELEMETRY"
+    (tmp_path / "onnxruntime.py").write_text(f"import os\nprint(os.getenv({name!r}))\nexit()")
+    environment = {it: value for it, value in os.environ.items() if it != name}
+    environment |= {"PYTHONPATH": str(tmp_path)} | ({name: chosen} if chosen else {})
+    code = f"import os, vicinal; print(os.getenv({name!r})); vicinal.onnx.{kind}('.')"
+    printed = subprocess.check_output(
+        [sys.executable, "-P", "-c", code], text=True, env=environment
+    )
+    assert printed.split() == [str(chosen), seen]
 
 
 def test_the_five_lines_of_the_manual_run(tmp_path: Path) -> None:

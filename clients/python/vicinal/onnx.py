@@ -32,7 +32,7 @@ class _Graph:
     """The tokens that count. The rest of a text is left out."""
 
     def __init__(self, arguments: dict[str, Any]) -> None:
-        library("onnxruntime")  # before anything is downloaded
+        _runtime()  # before anything is downloaded
         self._tokenizers, self._arguments = library("tokenizers"), arguments
         self._files = ModelFiles(arguments["name"], arguments["revision"], arguments["file"])
         self.tokens_max = self._files.tokens_max
@@ -52,7 +52,7 @@ class _Graph:
     def _session(self) -> Any:
         """A forked process lacks the threads of its parent's session, so it makes its own."""
         if os.getpid() not in self._sessions:
-            runtime = library("onnxruntime")
+            runtime = _runtime()
             options = runtime.SessionOptions()
             # The runtime would count the machine's cores, also those that this process may not use.
             cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else 0
@@ -215,3 +215,9 @@ class Reranker(_Graph):
         pairs = [(query_text(question).strip(), query_text(text).strip()) for text in texts]
         scores = self._outputs(self._output.name, self._encoded(pairs, self.tokens_max))
         return np.array(scores, np.float32).reshape(-1)
+
+
+def _runtime() -> Any:
+    """onnxruntime reports its use to Microsoft, unless this variable is set before it loads."""
+    os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
+    return library("onnxruntime")
