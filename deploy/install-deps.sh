@@ -3,13 +3,14 @@
 # later. Does nothing, quickly, when everything is there. Run by `make deps`.
 # On macOS it only looks for the compilers. The bash there is 3.2.
 #
-#   deploy/install-deps.sh [--faiss | --arm | --browser | --network | --pooler]
+#   deploy/install-deps.sh [--faiss | --arm | --browser | --network | --pooler | --proxy]
 #
 # --faiss: also what the feature `faiss` needs, on Debian 12, Ubuntu 24.04 and later.
 # --arm: also a cross compiler and an emulator, for the checks of ARM.
 # --browser: only Chromium and curl, which the tests of the HTTP port use.
 # --network: only ip and nft, which the tests of partitions use.
 # --pooler: only PgBouncer, which the tests of Postgres use.
+# --proxy: only nginx, which the tests of the Python client use.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -25,17 +26,18 @@ case ${1:-} in
     '') ;;
     --faiss) packages+=("${faiss_packages[@]}") ;;
     --arm) packages+=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap) ;;
-    --browser | --network | --pooler)
+    --browser | --network | --pooler | --proxy)
         packages=()
         [[ $1 == --browser ]] && wanted=(chromium curl) || wanted=(ip:iproute2 nft:nftables)
         [[ $1 != --pooler ]] || wanted=(/usr/sbin/pgbouncer:pgbouncer)
+        [[ $1 != --proxy ]] || wanted=(/usr/sbin/nginx:nginx)
         for program in "${wanted[@]}"; do
             command -v "${program%:*}" >/dev/null || packages+=("${program#*:}")
         done
         is_for_tests=yes
         ((${#packages[@]} > 0)) || exit 0
         ;;
-    *) printf 'deps: unknown option %s; there are --faiss, --arm, --browser, --network and --pooler\n' "$1" >&2; exit 1 ;;
+    *) printf 'deps: unknown option %s; there are --faiss, --arm, --browser, --network, --pooler and --proxy\n' "$1" >&2; exit 1 ;;
 esac
 
 say() { printf 'deps: %s\n' "$*"; }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks the Python package: its stubs against the module, and the tests and examples on both built wheels.
+# Checks the Python package: its stubs against the module, the tests and examples on both built wheels,
+# and the installation by uv.
 #
 #   clients/python/check.sh WHEEL [PYTEST ARGUMENTS]
 #
@@ -9,6 +10,7 @@ wheel=$(realpath "${1:?give the wheel, which \`make wheel\` builds}")
 shift
 cd "$(dirname "${BASH_SOURCE[0]}")"
 package=$PWD
+../../deploy/install-deps.sh --proxy
 tools=$(../../deploy/python-env.sh python-tests "$package/requirements.txt")
 "$tools/bin/pip" install --quiet --force-reinstall --no-deps "$wheel"
 export PYTHONPYCACHEPREFIX=$tools/bytecode MYPY_CACHE_DIR=$tools/mypy HF_HOME=${HF_HOME:-$tools/models}
@@ -37,6 +39,7 @@ echo 'the compiled wheel:'
 suite "$tools" "$@" || status=1
 wait $! || status=1
 wait $stubs || status=1
+./check-uv.sh "$wheel" || status=1
 echo 'the portable wheel:'
 cat "$tools/portable.log"
 exit $status

@@ -19,11 +19,20 @@ from pathlib import Path
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 _WORKSPACE = Path(__file__).resolve().parents[2]
 _IS_PORTABLE = os.environ.get("VICINAL_PORTABLE") == "1" or platform.system() != "Linux"
+_NEEDS = ["numpy>=1.24"]
 # Authorities for Windows and macOS, HTTP/1.1, base64 by SIMD for vectors, and the ids of chunks.
 _PORTABLE_NEEDS = ["certifi", "h11>=0.16", "pybase64>=1.4", "xxhash>=3.2"]
+
+
+class NeedsHook(MetadataHookInterface):
+    """Declares the dependencies. An installer may ask for them without building the wheel."""
+
+    def update(self, metadata: dict[str, Any]) -> None:
+        metadata["dependencies"] = _NEEDS + (_PORTABLE_NEEDS if _IS_PORTABLE else [])
 
 
 class WheelHook(BuildHookInterface[Any]):
@@ -43,7 +52,6 @@ class WheelHook(BuildHookInterface[Any]):
         for name, text in files.items():
             Path(stage, name).write_text(text, "ascii")
             build_data["force_include"][str(Path(stage, name))] = f"vicinal/_portable/{name}"
-        build_data["dependencies"] += _PORTABLE_NEEDS
         build_data["extra_metadata"][str(_WORKSPACE / "LICENSE")] = "licenses/LICENSE"
 
     def _add_compiled(self, stage: str, build_data: dict[str, Any]) -> None:

@@ -1,5 +1,7 @@
 """The exceptions of the client, one class for each kind of failure."""
 
+import re
+
 
 class Error(Exception):
     """A failed call. If the server refused it, the text is the server's."""
@@ -73,6 +75,24 @@ class Internal(Error):
     """A bug in the server or the client."""
 
 
+TOO_LARGE_FOR_PROXY = (
+    "a proxy refuses the request as too large, with the status 413; raise its limit, which is "
+    "`client_max_body_size` in nginx, or send less at once"
+)
+# How the refusals of a request for its size begin: a proxy's, and those of the server's two ports.
+_TOO_LARGE = (
+    TOO_LARGE_FOR_PROXY,
+    "the request's message is longer than",
+    "the body is longer than",
+)
+
+# The compiled module has the HTTP status of a proxy's answer only in the text of its gRPC library,
+# which differs for answers with and without a body.
+_GRPC_413 = re.compile(
+    r"(protocol error: .* while receiving response with status:"
+    r"|grpc-status header missing, mapped from HTTP status code) 413\b[^;]*"
+)
+
 _BY_CODE: dict[int, type[Error]] = {
     1: Cancelled,
     3: InvalidArgument,
@@ -101,6 +121,8 @@ def from_code(
 ) -> Error:
     """Returns the exception for a gRPC status code."""
     error = _BY_CODE.get(code, Internal)(message)
+    if isinstance(error, Internal) and (found := _GRPC_413.match(message)):
+        error = ResourceExhausted(TOO_LARGE_FOR_PROXY + message[found.end() :])
     if earliest_us is not None:
         error = OutOfReach(message)
         error.earliest_us = earliest_us
@@ -108,3 +130,12 @@ def from_code(
     error.reason = reason
     error.may_be_applied = may_be_applied
     return error
+
+
+def is_too_large(error: Error) -> bool:
+    """Whether a request was refused for its size, so that its halves may be sent.
+
+    That holds also with `may_be_applied`. Such a refusal often breaks the connection of an earlier
+    attempt, which had the same size.
+    """
+    return isinstance(error, ResourceExhausted) and str(error).startswith(_TOO_LARGE)

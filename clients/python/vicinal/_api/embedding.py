@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import functools
 from collections.abc import Container, Generator, Iterator, Sequence
 from typing import Any
 
@@ -21,6 +22,7 @@ from ..errors import InvalidArgument, PermissionDenied
 from ..query import Nearest, Stage
 from ..types import Key
 from .handles import Remote
+from .parts import Parts, id_sizes
 
 _READ_ROWS = 256
 
@@ -163,14 +165,21 @@ async def existing_rows(
         by_tenant: dict[Key | None, dict[object, int]] = {}
         for row in rows:
             by_tenant.setdefault(tenants[row], {})[ids[row]] = row
-        for tenant, places in by_tenant.items():
+
+        async def stored(tenant: Key | None, some: list[object]) -> list[object]:
             request: dict[str, Any] = {
-                "ids": ids_message(list(places), schema),
+                "ids": ids_message(some, schema),
                 "key": None if tenant is None else key_message(tenant, schema),
                 "options": {"consistency": "strong"},
             }
             answer = await remote.call("Rows/Get", request)
-            found |= {places[it] for it in decode_ids(answer["rows"]["ids"], schema).tolist()}
+            return list(decode_ids(answer["rows"]["ids"], schema).tolist())
+
+        parts = Parts()
+        for tenant, places in by_tenant.items():
+            wanted, send = list(places), functools.partial(stored, tenant)
+            for some in await parts.send(wanted, id_sizes(wanted), send):
+                found |= {places[it] for it in some}
         return found
 
     # Who may only write has all texts embedded, and the server skips the rows.

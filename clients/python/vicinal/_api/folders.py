@@ -12,11 +12,12 @@ from .._data.losses import Losses
 from .._data.tables import Source
 from .._data.values import filter_message
 from .._progress import Meter
-from ..errors import InvalidArgument
+from ..errors import Error, InvalidArgument, is_too_large
 from ..types import FilePath, Imported, Progress
 from .embedded_columns import Embedding
 from .handles import CollectionHandle, Remote, remote_of
 from .loading import Load
+from .parts import Parts
 from .reading import scroll
 from .replacing import write
 
@@ -58,7 +59,7 @@ async def import_folder(
         isinstance(remote.channel, AsyncChannel),
     )
     files, stored = files_of(folder), await _stored(self, folder)
-    counts, batch = Counter[str](), dict[str, list[Chunk]]()
+    counts, batch, parts = Counter[str](), dict[str, list[Chunk]](), Parts()
 
     def read(name: str) -> list[Chunk]:
         return chunks_of(folder, name, files[name], model)
@@ -100,10 +101,10 @@ async def import_folder(
             counts["chunks"] += len(chunks)
             batch[name] = chunks
             if sum(len(it) or 1 for it in batch.values()) >= _BATCH_CHUNKS:
-                await _replace(remote, batch, stored)
+                await _replace_in_parts(remote, batch, stored, parts)
                 batch = {}
         if batch:
-            await _replace(remote, batch, stored)
+            await _replace_in_parts(remote, batch, stored, parts)
         meter.show(len(files), len(files))
     return Imported(*(counts[name] for name in Imported._fields))
 
@@ -133,6 +134,22 @@ async def _stored(self: CollectionHandle, folder: Folder) -> dict[str, _Places]:
         for row in rows:
             found.setdefault(row["path"], {})[row["id"]] = row["start"]
     return found
+
+
+async def _replace_in_parts(
+    remote: Remote, files: dict[str, list[Chunk]], stored: dict[str, _Places], parts: Parts
+) -> None:
+    """A file is never split, so that no reader sees two versions of it."""
+
+    async def send(paths: list[str]) -> None:
+        try:
+            await _replace(remote, {path: files[path] for path in paths}, stored)
+        except Error as error:
+            if len(paths) == 1 and is_too_large(error):
+                error.args = (f"the file `{paths[0]}` alone is too large: {error}",)
+            raise
+
+    await parts.send(list(files), [len(it) or 1 for it in files.values()], send)
 
 
 async def _replace(

@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, NamedTuple, TypeVar
 
 from .._channel import AsyncChannel, Started
+from .._data.cutting import cut_column, cut_ids, detach
 from .._data.encoding import checked_ids, encode_column, ids_message, key_message
 from .._data.multi import is_matrix
 from .._data.schema import Schema
@@ -26,11 +27,12 @@ from .._data.tables import (
 from .._data.values import Values, is_array, is_null
 from .._progress import Meter
 from .._trace import current_traceparent
-from ..errors import Error, InvalidArgument
+from ..errors import Error, InvalidArgument, is_too_large
 from ..types import Copies, Key, Message, Progress, Written
 from .copies import weakest, with_copies
 from .embedding import Gaps, existing_rows, telling_cuts, with_named_texts
 from .handles import Remote
+from .parts import id_sizes
 from .waiting import call_patiently
 
 T = TypeVar("T")
@@ -51,6 +53,26 @@ class _Batch(NamedTuple):
     names: Values
     """The ids, with their tenants if the rows have them."""
     request: Message
+    size: int | None
+    """About how many bytes it takes. A half is not measured."""
+
+    @property
+    def rows(self) -> Message:
+        """The part of the request with the ids and the columns."""
+        rows: Message = self.request.get("rows", self.request)
+        return rows
+
+    def halves(self) -> tuple[_Batch, _Batch]:
+        middle = len(self.ids) // 2
+        return self._part(slice(0, middle)), self._part(slice(middle, len(self.ids)))
+
+    def _part(self, rows: slice) -> _Batch:
+        part: Message = {
+            "ids": cut_ids(self.rows["ids"], rows),
+            "columns": [cut_column(it, rows, len(self.ids)) for it in self.rows["columns"]],
+        }
+        request = self.request | ({"rows": part} if "rows" in self.request else part)
+        return _Batch(self.ids[rows], self.names[rows], request, None)
 
 
 class _Flight(NamedTuple):
@@ -72,10 +94,10 @@ class Load:
         self._remote, self._method, self._fields = remote, method, remote.fields | fields
         self._flights: deque[_Flight] = deque()
         self._schema: Schema | None = None
-        self._row_bytes = 1
+        self._row_bytes, self._batch_bytes = 1, BATCH_BYTES
         self._row_count = self._inserted = self._updated = 0
         self._skipped: list[int | str] = []
-        self._is_slow = False
+        self._is_slow = self._is_in_doubt = False
         self._failure_of_source: BaseException | None = None
         self.has_failed_to_embed = False
 
@@ -93,7 +115,7 @@ class Load:
         except BaseException as error:
             for flight in self._flights:
                 flight.answer.cancel()
-            if isinstance(error, Error) and (self._row_count or self._flights):
+            if isinstance(error, Error) and (self._row_count or self._flights or self._is_in_doubt):
                 error.may_be_applied = True
             if self._row_count:
                 more = "" if error is self._failure_of_source else " More may have been written."
@@ -152,6 +174,10 @@ class Load:
 
     async def _take(self) -> Table | None:
         """Returns the next table. If the source fails, the rows before are seen through first."""
+        # The source may now change its arrays, and a batch in flight may have to be sent again.
+        for flight in self._flights:
+            for column in flight.batch.rows["columns"]:
+                detach(column)
         began = time.monotonic()
         try:
             table = await self._source.take()
@@ -178,7 +204,8 @@ class Load:
         # The first batch goes alone. It shows whether the known schema still holds.
         async def first(schema: Schema) -> int:
             batch = self._cut(table, start, schema)
-            await self._count(batch)
+            while not await self._is_taken(batch):
+                batch = self._cut(table, start, schema)
             self._schema = schema
             return len(batch.ids)
 
@@ -220,7 +247,8 @@ class Load:
             key = keys[0]
         fields = self._fields if key is None else self._keyed(key, sent, len(table["id"]), schema)
         while True:
-            rows = slice(start, start + max(1, BATCH_BYTES // max(self._row_bytes, vector_bytes)))
+            fitting = min(self._batch_bytes // self._row_bytes, BATCH_BYTES // max(1, vector_bytes))
+            rows = slice(start, start + max(1, fitting))
             ids = checked_ids(table["id"][rows], schema)
             columns = [
                 encode_column(
@@ -232,8 +260,9 @@ class Load:
                 for name, values in sent.items()
             ]
             size = sum(column.size for column in columns)
+            size += sum(id_sizes(ids)) if schema.id_type == "string" else 0
             self._row_bytes = max(1, size // len(ids))
-            if size <= 2 * BATCH_BYTES or len(ids) == 1:
+            if size <= 2 * self._batch_bytes or len(ids) == 1:
                 break
         batch: Message = {
             "ids": ids_message(ids, schema),
@@ -241,7 +270,7 @@ class Load:
         }
         names = ids if column is None else list(zip(table[column][rows], ids, strict=True))
         request = fields | (batch if self._method == "Rows/Update" else {"rows": batch})
-        return _Batch(ids, names, request)
+        return _Batch(ids, names, request, size)
 
     def _keyed(self, key: object, columns: Table, row_count: int, schema: Schema) -> Message:
         """An update names its tenant in the request, and other writes in a column."""
@@ -256,12 +285,27 @@ class Load:
             await self._count(*self._flights.popleft())
 
     async def _count(self, batch: _Batch, begun: Awaitable[Message] | None = None) -> None:
+        """Sees a batch through, in halves if it is too large."""
+        if not await self._is_taken(batch, begun):
+            for half in batch.halves():
+                await self._count(half)
+
+    async def _is_taken(self, batch: _Batch, begun: Awaitable[Message] | None = None) -> bool:
+        """Counts the rows of a batch. If it is too large, later batches get half its size."""
         ids, channel = batch.ids, self._remote.channel
         try:
             answer = await call_patiently(channel, self._method, batch.request, self._meter, begun)
         except Error as error:
-            error.args = (_with_id(str(error), ids),)
-            raise
+            if not is_too_large(error):
+                error.args = (_with_id(str(error), ids),)
+                raise
+            if len(ids) == 1:
+                error.args = (f"the row with id {ids[0]!r} alone is too large: {error}",)
+                raise
+            self._is_in_doubt |= error.may_be_applied
+            if batch.size is not None:
+                self._batch_bytes = min(self._batch_bytes, batch.size // 2)
+            return False
         self._row_count += len(ids)
         self._copies = weakest(self._copies, answer)
         self._positions += answer["positions"]
@@ -269,6 +313,7 @@ class Load:
         self._updated += answer.get("replaced", 0) + answer.get("updated", 0)
         for field in ("already_exists", "left_out", "missing"):
             self._skipped += [ids[place] for place in answer.get(field, ())]
+        return True
 
 
 def key_column(table: Table, schema: Schema) -> str | None:

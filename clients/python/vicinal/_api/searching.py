@@ -1,5 +1,6 @@
 """Searches by vectors, by words, and by trees of stages."""
 
+import functools
 from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
 from typing import Any, Unpack
 
@@ -10,7 +11,7 @@ from .._data.multi import is_matrix
 from .._data.rows import Hits
 from .._data.schema import Schema
 from .._data.trees import Tree, dense_message, has_page, is_tree, lasting, top_stage
-from .._data.values import Values, filter_message, is_array, parameter_names, used_by
+from .._data.values import Array, Values, filter_message, is_array, parameter_names, used_by
 from .._data.words import query_text
 from .._lazy import np
 from .._names import check_keywords, listed
@@ -21,6 +22,7 @@ from . import models
 from .embedding import embedded
 from .handles import CollectionHandle, Remote, remote_of
 from .levels import check_level
+from .parts import Parts
 from .reranking import add_scores
 
 _OPTIONS = SearchOptions.__annotations__
@@ -142,10 +144,13 @@ async def search_batch(
     async def attempt(schema: Schema) -> list[Hits]:
         column, key_type = schema.vector(request.get("vector_column")), _key_type(request, schema)
         found: list[Hits] = []
-        for start in range(0, len(queries), step):
-            request["vectors"] = vectors_message(queries[start : start + step], column)
+
+        async def send(some: Array) -> None:
+            request["vectors"] = vectors_message(some, column)
             answer = await remote.call("Search/SearchBatch", request)
-            found += [Hits(hits, answer, schema, key_type) for hits in answer.pop("results")]
+            found.extend(Hits(hits, answer, schema, key_type) for hits in answer.pop("results"))
+
+        await Parts(step).send(queries, [1] * len(queries), send)
         if len(found) != len(queries):
             raise InvalidArgument("the column's dimension has changed; search again")
         return found
@@ -275,13 +280,16 @@ async def _search_trees(
 ) -> list[Hits]:
     async def attempt(schema: Schema) -> list[Hits]:
         hits_each, key_type = _hit_count(request), _key_type(request, schema)
-        found: list[Hits] = []
-        for trees in _batches((Tree(top, hits_each, options, schema) for top in tops), hits_each):
-            batch = await _for_trees(remote, request, trees, schema) | {
-                "queries": [tree.message for tree in trees]
-            }
+        found, parts = list[Hits](), Parts()
+
+        async def send(shared: Message, trees: list[Tree]) -> None:
+            batch = shared | {"queries": [tree.message for tree in trees]}
             answer = await remote.call("Search/SearchBatch", batch)
-            found += [_hits(hits, answer, schema, key_type) for hits in answer.pop("results")]
+            found.extend(_hits(hits, answer, schema, key_type) for hits in answer.pop("results"))
+
+        for trees in _batches((Tree(top, hits_each, options, schema) for top in tops), hits_each):
+            shared = await _for_trees(remote, request, trees, schema)
+            await parts.send(trees, [1 + it.size for it in trees], functools.partial(send, shared))
         return found
 
     return await remote.with_schema(attempt)

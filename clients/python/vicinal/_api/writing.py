@@ -17,6 +17,7 @@ from .copies import counted, weakest
 from .embedding import with_vector
 from .handles import CollectionHandle, remote_of
 from .loading import Load
+from .parts import Parts, id_sizes
 
 
 async def insert(
@@ -189,13 +190,18 @@ async def delete(
         tenant = None if key is None else key_message(key, schema)
         copies: Copies | None = None
         positions: list[Message] = []
-        for start in range(0, len(distinct), SLICE_ROWS):
-            wanted = ids_message(distinct[start : start + SLICE_ROWS], schema)
-            try:
-                answer = await remote.call("Rows/Delete", {"ids": wanted, "key": tenant})
-            except Error as error:
-                error.may_be_applied |= start > 0
-                raise
+        answers: list[Message] = []
+
+        async def send(some: list[Any]) -> None:
+            request = {"ids": ids_message(some, schema), "key": tenant}
+            answers.append(await remote.call("Rows/Delete", request))
+
+        try:
+            await Parts(SLICE_ROWS).send(distinct, id_sizes(distinct), send)
+        except Error as error:
+            error.may_be_applied |= bool(answers)
+            raise
+        for answer in answers:
             deleted, copies = deleted + answer["deleted"], weakest(copies, answer)
             positions += answer["positions"]
         return counted(deleted, copies, positions)

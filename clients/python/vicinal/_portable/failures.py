@@ -78,6 +78,8 @@ def parse(address: str, status: int, headers: Mapping[str, str], body: bytes) ->
         text = f"{address} answered {status}, but not as Vicinal does: {said}"
         if 300 <= status < 400:
             text = f"{address} redirects to {headers.get('location')}; give the final address"
+        elif status == 413:
+            text = errors.TOO_LARGE_FOR_PROXY
         code = _PROXY_CODES.get(status, "unknown")
         failure = Failure(code, text, may_be_applied=not 300 <= status < 500)
         if headers.get("retry-after", "").isdecimal() and status in (429, 503):
