@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { csvRows } from "../../crates/http/console/files/csv.js";
+import { languageOf } from "../../crates/http/console/files/language.js";
 import { objectRows } from "../../crates/http/console/files/objects.js";
 import { checkPlan, planNew, rowOf } from "../../crates/http/console/files/plan.js";
 import { survey } from "../../crates/http/console/files/survey.js";
@@ -23,6 +24,12 @@ async function read(content, reading = {}) {
 
 /** @type {Record<string, () => Promise<void>>} */
 export const checks = {
+  async "small words show a language, unless they are few or mixed"() {
+    const [english, german] = ["The lamp with a shade for the desk", "Die Lampe mit Schirm ist aus Messing"];
+    const texts = [[english], [german], ["Une lampe avec du laiton pour le bureau"], [english, german], ["Lamp for desks"], []];
+    assert.deepEqual(texts.map(languageOf), ["english", "german", "french", "none", "none", "none"]);
+  },
+
   async "encodings, separators and spellings give the same rows"() {
     const files = [
       CSV, CSV.trim(), `\ufeff${CSV}`, gzipSync(CSV), Buffer.from(CSV, "latin1"), Buffer.from(`\ufeff${CSV}`, "utf16le"), Buffer.from(CSV, "utf16le").swap16(),

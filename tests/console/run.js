@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { downloadChecks } from "./downloads.js";
 import { checks } from "./files.js";
 import * as access from "./flows/access.js";
+import * as catalogue from "./flows/catalogue.js";
 import * as cluster from "./flows/cluster.js";
 import * as guards from "./flows/guards.js";
 import * as health from "./flows/health.js";
@@ -17,7 +18,7 @@ import { launch, openTab, Visit } from "./visit.js";
 /** @typedef {Record<string, (visit: Visit, ...servers: Server[]) => Promise<string | void>>} Flows a flow may return what it has measured */
 
 /** The longest first. @type {Record<string, { start: () => Promise<Server[]>, flows: Flows }>} */
-const FILES = { words, shop, rows, health, access, cluster, guards, ranking };
+const FILES = { words, shop, rows, catalogue, health, access, cluster, guards, ranking };
 
 const wanted = process.argv[3] ?? "";
 const seconds = (/** @type {number} */ since) => `${((performance.now() - since) / 1000).toFixed(1)} s`;

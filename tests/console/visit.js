@@ -104,6 +104,12 @@ export class Visit {
     }
   }
 
+  /** Opens a fold, unless it is open. @param {string} summary */
+  async unfold(summary) {
+    const head = this.page.locator("summary", { hasText: summary });
+    if (!(await head.evaluate((element) => element.closest("details")?.open))) await head.click();
+  }
+
   async scope() {
     const dialogs = this.page.locator("dialog[open]");
     return (await dialogs.count()) ? dialogs.last() : this.page.locator("body");

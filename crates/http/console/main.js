@@ -7,7 +7,6 @@ import { html, render, useErrorBoundary, useLayoutEffect, useRef } from "./lib/v
 import { Browser } from "./pages/browser.js";
 import { WithCollection } from "./pages/collection.js";
 import { Overview } from "./pages/overview.js";
-import { Playground } from "./pages/playground.js";
 import { SignIn } from "./pages/sign-in.js";
 import { Empty, Head, Problem, shown } from "./parts/basics.js";
 import { Navigation, pageOf } from "./parts/navigation.js";
@@ -21,6 +20,7 @@ const Load = onDemand(async () => (await import("./pages/load.js")).Load);
 const Manual = onDemand(async () => (await import("./pages/manual.js")).Manual);
 const MapPage = onDemand(async () => (await import("./pages/map.js")).MapPage);
 const Past = onDemand(async () => (await import("./pages/past.js")).Past);
+const Playground = onDemand(async () => (await import("./pages/playground.js")).Playground);
 const Requests = onDemand(async () => (await import("./pages/requests.js")).Requests);
 const Schema = onDemand(async () => (await import("./pages/schema.js")).Schema);
 const Snapshots = onDemand(async () => (await import("./pages/snapshots.js")).Snapshots);
@@ -31,7 +31,7 @@ const Topology = onDemand(async () => (await import("./pages/topology.js")).Topo
 const PAGES = [
   { title: "Overview", key: "o", view: Overview, icon: "M3 3h6v8H3zM13 3h4v4h-4zM13 11h4v6h-4zM3 15h6v2H3z" },
   { title: "Browser", key: "b", view: Browser, help: { part: "browsing-and-editing" }, group: "Collection", icon: "M3 4h14v12H3zM3 8h14M3 12h14M8 8v8" },
-  { title: "Playground", key: "p", view: Playground, help: { part: "reading-a-search" }, group: "Collection", icon: "M9 3a6 6 0 100 12A6 6 0 009 3zM13.5 13.5L17 17" },
+  { title: "Playground", key: "p", view: Playground, help: { part: "searching" }, group: "Collection", icon: "M9 3a6 6 0 100 12A6 6 0 009 3zM13.5 13.5L17 17" },
   { title: "Map", key: "m", view: MapPage, help: { part: "reading-a-map" }, group: "Collection", icon: "M3 5l5-2 4 2 5-2v12l-5 2-4-2-5 2zM8 3v12M12 5v12" },
   { title: "Schema", key: "c", view: Schema, help: { page: "collections" }, group: "Collection", icon: "M3 5h2M8 5h9M3 10h2M8 10h9M3 15h2M8 15h9" },
   { title: "Indexes", key: "i", view: Indexes, group: "Collection", icon: "M10 3l7 4-7 4-7-4zM3 10.5l7 4 7-4M3 14l7 4 7-4" },

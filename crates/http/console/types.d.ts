@@ -47,8 +47,13 @@ interface Hit {
   score: number;
   row?: Record<string, unknown>;
   stages?: Record<string, { score: number; rank: number }>;
-  highlights?: { column: string; item: number; ranges: [number, number][] }[];
+  highlights?: Match[];
 }
+
+/** The ranges are in the snippet, if there is one. */
+type Match = { column: string; item: number; ranges: [number, number][]; snippet?: string };
+type Facet = { column: string; bounds?: number[]; limit?: number; filter?: string };
+type FacetCounts = { column: string; values: { value: unknown; range?: unknown[]; count: number }[]; value_count: number };
 
 /** The answers of the short paths. */
 interface Verbs {
@@ -62,7 +67,7 @@ interface Verbs {
   scroll: { rows: Row[]; types: Types; next: string | null };
   count: { count: number };
   aggregate: { groups: Record<string, unknown>[]; group_count: number };
-  search: { hits: Hit[]; nearer: string; types: Types; report: Plain.SearchReport };
+  search: { hits: Hit[]; nearer: string; types: Types; report: Plain.SearchReport; total?: number; total_is_bounded?: boolean; facets?: FacetCounts[] };
   explain: Plain.ExplainResponse;
   flush: { sealed_segments: number };
 }
@@ -92,7 +97,24 @@ interface Search {
   formula?: string;
   diverse?: number;
   highlight?: boolean;
+  snippets?: number;
+  total?: boolean;
+  facets?: Facet[];
+  order_by?: string[];
+  offset?: number;
 }
+
+/** What the parts of a page of hits get. */
+type SearchPage = CollectionPage & { search: Search; answer: Verbs["search"] };
+
+/** The keys of a search's address. One that is absent is "". */
+type Asked = Record<string, string>;
+
+/** What is ticked in a facet: a value, or a range with null for an open end. */
+type Tick = string | (number | null)[];
+
+/** The columns that can be facets, the likely ones with the best first, and the bounds of those that have ranges. */
+type FacetGuesses = { all: string[]; likely: string[]; bounds: Map<string, number[]>; at: number };
 
 /** A value in a file. What JSON does not spell as a text stays JSON. */
 type Cell = string | import("./lib/json.js").JsonText | null;

@@ -79,7 +79,11 @@ export const flows = {
     for (const [page, text] of Object.entries(pages)) {
       await visit.click(page);
       await visit.sees(text);
-      if (page === "Playground") await visit.click("acme").then(() => visit.sees("Your row rule hides costs and work"));
+      if (page === "Playground") {
+        await visit.click("acme");
+        await visit.unfold("Plan and recall");
+        await visit.sees("Your row rule hides costs and work");
+      }
       await visit.settled();
       assert.doesNotMatch(await visit.page.locator("body").innerText(), /rival|secrets|New row|New collection|Load a file|Add a column|Snapshots|Topology|Permission denied/);
     }

@@ -41,6 +41,7 @@ export const flows = {
     assert.ok([401, 503, 504].includes(status), `a stranger got ${status}`);
     await until("node 2 to take the cookie", async () => (await request.get(`${second.origin}/v1/collections`)).ok());
     await visit.open("playground", { c: "spread", id: "5" });
+    await visit.unfold("Plan and recall");
     await visit.sees("By node");
     await visit.sees("for the network");
     await visit.picture("playground-cluster");

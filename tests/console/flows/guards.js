@@ -123,7 +123,9 @@ export const flows = {
     await isText(".offers");
     await visit.open("playground", { c, filter, text: MARKUP, id: MARKUP });
     await isText(".hits");
+    await visit.click("As code");
     await isText(".code");
+    await visit.confirm("Close");
     await visit.open("map", { c, filter, colour: "text" });
     await isText(".groups");
     await page.locator("canvas").press("ArrowLeft");

@@ -38,6 +38,7 @@ export const flows = {
     await visit.fill({ Sentence: "b" });
     await visit.click("Search");
     await seesHits(visit, "bbb aaaab");
+    await visit.unfold("Plan and recall");
     await visit.sees("Model mini");
     await visit.click("More like this: row 1");
     await seesHits(visit, "aaaaa acc");
@@ -55,10 +56,12 @@ export const flows = {
     await visit.fill({ Formula: "score + id", Diversity: "0.1" });
     await visit.click("Search");
     await seesHits(visit, "aaaab aaaaa");
+    await visit.unfold("Plan and recall");
     await visit.fill({ "Why is a row found, or not?": "1" });
     await visit.click("Explain the row");
     await visit.sees("relevance 1.00");
     await visit.pictures("playground-formula");
+    await visit.click("As code");
     await visit.click("curl");
     assert.equal((await runCommand(await visit.page.getByLabel("The request").innerText())).hits[0].id, "1");
     await visit.click("Python");
@@ -87,6 +90,7 @@ export const flows = {
     assert.equal((await server.ask(`${c}/search`, { about: "c" })).hits[0].id, "9");
     await visit.open("playground", { c, id: "[[1, 0], [0, 1]]", column: "tokens", k: "2" });
     await seesHits(visit, "ccc acc");
+    await visit.unfold("Plan and recall");
     await visit.sees("MaxSim in the column tokens");
   },
 };

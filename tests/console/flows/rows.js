@@ -202,6 +202,7 @@ export const flows = {
 
   async "rows with one id are told apart by their tenants, which are listed and dropped"(visit, server) {
     await visit.open("playground", { c: "wiki", id: "[0, 0]" });
+    await visit.unfold("Plan and recall");
     await visit.sees("3 of 3");
     await visit.click("page 1");
     await visit.sees("Row 1 of o'neil");

@@ -66,6 +66,7 @@ export const flows = {
     await visit.fill({ Words: "heavy rain" });
     await visit.click("Search");
     await visit.sees("rain", ".hits mark");
+    await visit.unfold("Plan and recall");
     await visit.sees("By stage");
     await visit.fill({ "Like the row": MONSOON });
     await visit.click("Search");
@@ -93,11 +94,14 @@ export const flows = {
     const found = idsOf(await server.ask("words/search", { ...search, effort: 1 }));
     const exact = idsOf(await server.ask("words/search", { ...search, exact: true }));
     await visit.open("playground", { c, id: MONSOON, k: "100", filter, aim: "effort", amount: "1" });
+    await visit.unfold("Plan and recall");
     await visit.sees(/\d+ of 100$/);
     const titles = await visit.page.locator(".hits:not(.missed) .title").evaluateAll((links) => links.map((link) => link.getAttribute("href")));
     const shown = titles.map((href) => href?.split("row=")[1] ?? "");
     const right = shown.filter((id) => exact.includes(id)).length;
     await visit.sees(`${right} of 100`);
+    await visit.click("As code");
+    await visit.click("curl");
     const command = await visit.page.getByLabel("The request").innerText();
     assert.equal(idsOf(await runCommand(command))[0], found[0]);
     await visit.click("Python");

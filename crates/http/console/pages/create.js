@@ -1,5 +1,6 @@
 // A new collection, from the columns of a file or from those that the user types.
 
+import { languageOf } from "../files/language.js";
 import { allowedName, checkPlan, isNamedId, isText, planNew } from "../files/plan.js";
 import { call, request } from "../lib/api.js";
 import { isVector } from "../lib/catalogue.js";
@@ -31,7 +32,8 @@ function Form({ file, found, isReading }) {
   const [settings, setSettings] = useState(/** @type {Record<string, string>} */ ({
     name: allowedName(file?.name.replace(/\.\w+(\.gz)?$/, "") ?? ""),
     id: found ? ((ids.find(isNamedId) ?? ids[0])?.name ?? "") : "int64",
-    metric: "cosine", language: "none", shards: "1", tenant: "", model: "", source: "",
+    language: languageOf(planned.flatMap(({ hasWords, from }) => (hasWords && from?.examples) || [])),
+    metric: "cosine", shards: "1", tenant: "", model: "", source: "",
   }));
   // Apart from the guesses, so that they stay when the file is read in another way.
   const [edits, setEdits] = useState(/** @type {Partial<Planned>[]} */ (planned.map(() => ({}))));
@@ -68,13 +70,13 @@ function Form({ file, found, isReading }) {
     <div class="line fields">
       <${Field} label="Name" wide required data-main placeholder="NAME, or DATABASE/NAME" ...${bind("name")} />
       <${Choice} label="Ids" options=${found ? [["", "Number the rows"], ...guesses.map(({ name }) => name)] : ["int64", "string"]} ...${bind("id")} />
+      ${columns.some(({ hasWords }) => hasWords) && html`<${Choice} label="Language of the words" options=${LANGUAGES} ...${bind("language")} />`}
       <button class="primary" disabled=${isReading} aria-disabled=${action.isBusy}>Create</button>
     </div>
     <${Problem} error=${action.error} />
     ${table("Columns", ["Column", "Type", "Search", ...(found ? ["In the file"] : [])], rows)}
     ${!found && html`<p><button type="button" class="small" onClick=${() => setEdits([...edits, {}])}>Add a column</button></p>`}
     <div class="line fields">
-      ${columns.some(({ hasWords }) => hasWords) && html`<${Choice} label="Language of the words" options=${LANGUAGES} ...${bind("language")} />`}
       ${Boolean(models.data?.models.length) && html`<${Choice} label="Model that makes vectors" options=${[["", "None"], ...(models.data?.models ?? []).map(({ name }) => name)]} ...${bind("model")} />`}
       ${settings.model && html`<${Choice} label="From the column" required options=${["", ...named(/^string/)]} ...${bind("source")} />`}
       ${(settings.model || named(/^vector/).length > 0) && html`<${Choice} label="Metric" options=${METRICS} ...${bind("metric")} />`}

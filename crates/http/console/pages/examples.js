@@ -24,7 +24,7 @@ export function exampleLinks(search, id, key) {
   const others = like.filter((other) => other !== id);
   /** @param {string} side @param {string[]} like @param {string[]} unlike */
   const link = (side, like, unlike) => html`<a class="button" title="${side} like this" aria-label="${side} like this: row ${id}"
-    href=${linkWith({ like: listed(like), unlike: listed(unlike), key, id: "", about: "", text: "" })}>${side === "More" ? "+" : "−"}</a>`;
+    href=${linkWith({ like: listed(like), unlike: listed(unlike), key, id: "", about: "", text: "", page: "" })}>${side === "More" ? "+" : "−"}</a>`;
   return html`${link("More", [...like, id], unlike)}${others.length > 0 && link("Less", others, [...unlike, id])}`;
 }
 
@@ -32,6 +32,6 @@ export function exampleLinks(search, id, key) {
 export function exampleList({ like = [], unlike = [] }) {
   /** @param {string} side @param {string[]} ids */
   const links = (side, ids) => ids.map((id) => html`<a class="button small" aria-label="Remove the example ${briefId(id)}"
-    href=${linkWith({ [side]: listed(ids.filter((other) => other !== id)) })}><span>${briefId(id)} ×</span></a>`);
+    href=${linkWith({ [side]: listed(ids.filter((other) => other !== id)), page: "" })}><span>${briefId(id)} ×</span></a>`);
   return like.length > 0 && html`<p class="line">Like ${links("like", like)}${unlike.length > 0 && html`unlike ${links("unlike", unlike)}`}</p>`;
 }

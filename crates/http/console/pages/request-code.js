@@ -4,9 +4,8 @@ import { pathOf, SERVER } from "../lib/api.js";
 import { shardKey, tenantFilter } from "../lib/catalogue.js";
 import { isOpen } from "../lib/session.js";
 import { html, useState } from "../lib/view.js";
-import { Card, Code, Switch } from "../parts/basics.js";
-
-/** @typedef {CollectionPage & { search: Search }} Props */
+import { Code, Switch } from "../parts/basics.js";
+import { ask } from "../parts/dialog.js";
 
 /** JSON's texts are also those of Python and TypeScript. @param {unknown} value */
 const literal = (value) => JSON.stringify(value);
@@ -17,14 +16,18 @@ export const shellWord = (text) => `'${text.replaceAll("'", "'\\''")}'`;
 /** @param {object} options */
 const present = (options) => Object.entries(options).filter(([, value]) => value !== undefined);
 
-/** @param {Props} props */
+/** A value of a request. Each facet has a line. @param {string} key @param {unknown} value @param {string} margin */
+const laid = (key, value, margin) =>
+  (key === "facets" && Array.isArray(value) ? `[\n${value.map((facet) => `${margin}  ${literal(facet)}`).join(",\n")}\n${margin}]` : literal(value));
+
+/** @param {SearchPage} props */
 function curl({ caller, place, search }) {
-  const members = present(search).map(([key, value]) => `    "${key}": ${literal(value)}`);
+  const members = present(search).map(([key, value]) => `    "${key}": ${laid(key, value, "    ")}`);
   const key = isOpen(caller) ? "" : ' \\\n  -H "authorization: Bearer $VICINAL_KEY"';
   return `curl ${shellWord(SERVER + pathOf(place, "search"))}${key} \\\n  --json ${shellWord(`{\n${members.join(",\n")}\n  }`)}`;
 }
 
-/** @param {Props} props */
+/** @param {SearchPage} props */
 function python({ place, described, search: { id, key: tenant, vector, about, formula, diverse, ...options } }) {
   if (tenant) options.filter = [options.filter && `(${options.filter})`, tenantFilter(described, tenant)].filter(Boolean).join(" and ");
   const within = tenant ? `key=${described.types[shardKey(described)] === "string" ? literal(tenant) : BigInt(tenant)}, ` : "";
@@ -39,9 +42,13 @@ function python({ place, described, search: { id, key: tenant, vector, about, fo
   const idOf = (/** @type {string} */ id) => (described.types.id === "string" ? literal(id) : BigInt(id));
   if (id) lines.push(`vector = collection.get([${idOf(id)}], ${within}columns=[${column}])[${column}][0]`);
   if (vector) lines.push(`vector = ${literal(vector).replaceAll('"', "")}`);
-  /** @param {object} some */
-  const named = (some) => present(some).map(([name, value]) =>
-    `${name}=${value === true ? "True" : name.endsWith("like") ? `[${value.map(idOf).join(", ")}]` : literal(value)}`);
+  /** @param {Facet} facet */
+  const facetOf = ({ column, ...rest }) => `        vicinal.${rest.bounds ? "Ranges" : "Facet"}(${[literal(column), ...named(rest)].join(", ")}),\n`;
+  /** @param {object} some @returns {string[]} */
+  const named = (some) => present(some).map(([name, value]) => {
+    if (name === "facets") return `facets=[\n${value.map(facetOf).join("")}    ]`;
+    return `${name}=${value === true ? "True" : name.endsWith("like") ? `[${value.map(idOf).join(", ")}]` : literal(value)}`;
+  });
   const sought = id || vector ? "vector" : about && literal(about);
   let given = [...(sought ? [sought] : []), ...named(options)];
   if (formula || diverse !== undefined) {
@@ -59,12 +66,12 @@ function python({ place, described, search: { id, key: tenant, vector, about, fo
   return [...lines, `hits = collection.search(\n${given.map((part) => `    ${part},\n`).join("")})`, "print(hits)"].join("\n");
 }
 
-/** @param {Props} props */
+/** @param {SearchPage} props */
 function typescript({ caller, place, described, search }) {
   const settings = [!isOpen(caller) && "key: process.env.VICINAL_KEY", place.database !== "default" && `database: ${literal(place.database)}`].filter(Boolean);
   const members = present(search).map(([key, value]) => {
     const name = key.replace(/_(\w)/g, (_, letter) => letter.toUpperCase());
-    return `  ${name}: ${key === "id" && described.types.id !== "string" ? `${BigInt(value)}n` : literal(value)},\n`;
+    return `  ${name}: ${key === "id" && described.types.id !== "string" ? `${BigInt(value)}n` : laid(key, value, "  ")},\n`;
   });
   return [
     'import { connect } from "vicinal";\n',
@@ -74,16 +81,19 @@ function typescript({ caller, place, described, search }) {
   ].join("\n");
 }
 
-/** @type {Record<string, (props: Props) => string>} */
+/** @type {Record<string, (props: SearchPage) => string>} */
 const LANGUAGES = { curl, Python: python, TypeScript: typescript };
 
 /** The choice outlives a search. */
 let lastLanguage = "curl";
 
-/** @param {Props} props */
-export function RequestCode(props) {
+/** @param {SearchPage} props */
+function RequestCode(props) {
   const [language, setLanguage] = useState(lastLanguage);
   const choose = (/** @type {string} */ chosen) => setLanguage((lastLanguage = chosen));
-  const aside = html`<${Switch} label="Language" options=${Object.keys(LANGUAGES)} value=${language} onValue=${choose} />`;
-  return html`<${Card} title="As code" aside=${aside}><${Code} label="The request" text=${LANGUAGES[language](props)} /><//>`;
+  return html`<${Switch} label="Language" options=${Object.keys(LANGUAGES)} value=${language} onValue=${choose} />
+    <${Code} label="The request" text=${LANGUAGES[language](props)} />`;
 }
+
+/** @param {SearchPage} props */
+export const showCode = (props) => ask({ title: "This search as code", body: html`<${RequestCode} ...${props} />` });

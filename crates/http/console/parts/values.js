@@ -8,10 +8,10 @@ import { announce } from "./dialog.js";
 import { PICTURE_NAME, urlOf } from "./pictures.js";
 
 /** What the name of a column says of its values. */
-export const TITLE_NAME = /^((product|item|display|full|page)[-_.]?)?(title|name|headline|subject|titel|titre|titulo|nom|nombre|bezeichnung)$|^product$/i;
-const PROSE_NAME = /descri|summary|abstract|beschreibung|^(text|body|content)$/i;
+export const TITLE_NAME = /^((product|item|display|full|page)[-_.]?)?(title|name|headline|heading|subject|titel|titre|titulo|nom|nombre|bezeichnung)$|^product$/i;
+export const PROSE_NAME = /descri|summary|abstract|beschreibung|^(text|body|content)$/i;
 export const PRICE_NAME = /price|preis|prix|precio|cost$/i;
-const CODE_NAME = /(^|[-_.])(ur[li]|link|href|sku|id|uuid|ean|asin|hash|code)s?$/i;
+export const CODE_NAME = /(^|[-_.])(ur[li]|link|href|sku|id|uuid|ean|asin|hash|code)s?$/i;
 
 /** The columns that a hit shows unasked. */
 const HIT_COLUMNS = 6;
@@ -83,14 +83,14 @@ export function Value({ value }) {
 }
 
 /** A text with its matches marked. A long one begins shortly before the first.
- * @param {string} text @param {[number, number][]} ranges of UTF-8 bytes */
-export function marked(text, ranges) {
+ * @param {string} text @param {[number, number][]} ranges of UTF-8 bytes @param {number} [letters] half of the most that are shown */
+export function marked(text, ranges, letters = CELL_LETTERS) {
   const encoded = new TextEncoder().encode(text);
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   const edges = [0, ...ranges.flat(), encoded.length];
   const pieces = edges.slice(1).map((end, at) => decoder.decode(encoded.subarray(edges[at], end)));
-  if (pieces[0].length > CELL_LETTERS) pieces[0] = `…${pieces[0].slice(-CELL_LETTERS / 4)}`;
-  let room = 2 * CELL_LETTERS;
+  if (pieces[0].length > letters) pieces[0] = `…${pieces[0].slice(-letters / 4)}`;
+  let room = 2 * letters;
   return pieces.map((piece, at) => {
     if (room < 0) return null;
     const fitting = piece.length > room ? `${piece.slice(0, room)}…` : piece;
