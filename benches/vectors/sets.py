@@ -195,13 +195,7 @@ def given(base: str, queries: str) -> tuple[Array, Array, Array]:
 
 def word_means(model: str, texts: list[str]) -> Array:
     """Each text as the mean of its word embeddings, in which rare words weigh more (Arora and others, 2017)."""
-    from huggingface_hub import hf_hub_download
-    from tokenizers import Tokenizer
-
-    tokenizer = Tokenizer.from_file(hf_hub_download(model, "tokenizer.json"))
-    tokenizer.truncation = tokenizer.padding = None
-    compiled = tokenizer.compile()
-    encoded = [compiled.encode(text).ids for text in texts]
+    encoded = tokens.token_ids(model, texts)
     table = word_table(model).astype("f4")
     counts = np.bincount(np.concatenate(encoded), minlength=len(table))
     table *= (1 / (1 + 1_000 * counts / counts.sum()))[:, None]
