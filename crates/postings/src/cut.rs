@@ -4,7 +4,7 @@ use crate::SparseVector;
 use crate::error::BuildError;
 use crate::format::{Writer, sparse_key};
 use crate::postings::Postings;
-use crate::reader::Reader;
+use crate::reader::PositionReader;
 use crate::unpacked::Unpacked;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -70,13 +70,13 @@ impl Postings {
         let (mut list, mut positions) = (Unpacked::default(), Vec::new());
         for (key, whole) in &lists {
             cancel.check()?;
-            let mut reader = Reader::new(*whole);
+            let mut reader = PositionReader::new(*whole);
             let mut row = reader.seek(rows.start);
             list.clear();
             while row < rows.end {
                 positions.clear();
-                reader.positions(&mut positions);
-                list.push(row - rows.start, reader.value(), &positions);
+                positions.extend(reader.positions());
+                list.push(row - rows.start, reader.rows.value(), &positions);
                 row = reader.seek(row + 1);
             }
             writer.push(&list)?;

@@ -19,7 +19,7 @@ mod list;
 mod union;
 mod writer;
 
-pub(crate) use block::{BLOCK_ROWS, Block, END, LAST, PLAIN_SPAN, read_positions};
+pub(crate) use block::{BLOCK_ROWS, Block, END, LAST, PLAIN_SPAN, Positions};
 pub(crate) use dictionary::{Dictionary, Entries, first_bytes};
 pub(crate) use list::List;
 pub use union::Union;

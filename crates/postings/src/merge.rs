@@ -3,7 +3,7 @@
 use crate::error::BuildError;
 use crate::format::{BLOCK_ROWS, END, Entries, Kind, LAST, List, Sections, Writer};
 use crate::postings::Postings;
-use crate::reader::Reader;
+use crate::reader::PositionReader;
 use crate::unpacked::Unpacked;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -57,17 +57,17 @@ impl Output {
         list: List<'_>,
         (new_rows, span): (&[u32], &Range<u32>),
     ) -> Result<(), BuildError> {
-        let (mut reader, mut next) = (Reader::new(list), span.start);
+        let (mut reader, mut next) = (PositionReader::new(list), span.start);
         while let Some(row) = Some(reader.seek(next)).filter(|row| *row < span.end) {
             if let new @ ..=LAST = new_rows[row as usize] {
                 self.positions.clear();
-                reader.positions(&mut self.positions);
+                self.positions.extend(reader.positions());
                 if let Some(Unsorted { rows, positions }) = &mut self.unsorted {
                     let first = positions.len();
                     positions.extend_from_slice(&self.positions);
-                    rows.push((new, reader.value(), first..positions.len()));
+                    rows.push((new, reader.rows.value(), first..positions.len()));
                 } else {
-                    self.block.push(new, reader.value(), &self.positions);
+                    self.block.push(new, reader.rows.value(), &self.positions);
                     if self.block.rows.len() == BLOCK_ROWS {
                         self.end_block()?;
                     }

@@ -2,7 +2,7 @@
 
 use crate::format::{END, List};
 use crate::postings::Postings;
-use crate::reader::{Reader, next_of};
+use crate::reader::{PositionReader, next_of};
 use vicinal_text::{Match, Phrase, Places, PlacesOf, column_key, end_key};
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
@@ -16,7 +16,7 @@ pub(crate) struct PhraseTest<'a> {
     /// False if the order is unknown or does not matter.
     has_order: bool,
     /// The markers of the start of its column, and of the next one.
-    column: Option<Box<[Reader<'a>; 2]>>,
+    column: Option<Box<[PositionReader<'a>; 2]>>,
     /// Its places in the row that was tested last, if they are known.
     pub(crate) found: Vec<Match>,
 }
@@ -33,9 +33,9 @@ struct Words<'a> {
 }
 
 struct Word<'a> {
-    reader: Reader<'a>,
+    reader: PositionReader<'a>,
     /// The markers of its ends, if it is a whole name anywhere.
-    ends: Option<Box<Reader<'a>>>,
+    ends: Option<Box<PositionReader<'a>>>,
     /// Whether each row with the phrase has it.
     is_needed: bool,
     places: Places,
@@ -58,10 +58,11 @@ impl<'a> PhraseTest<'a> {
         let has_order = postings.kind().has_positions() && phrase.has_order();
         let word = |text: &str| {
             let ends = (has_order && postings.has_names).then(|| postings.list(end_key(text)));
-            let ends =
-                ends.filter(|list| list.row_count > 0).map(|list| Box::new(Reader::new(list)));
+            let ends = ends
+                .filter(|list| list.row_count > 0)
+                .map(|list| Box::new(PositionReader::new(list)));
             Word {
-                reader: Reader::new(list(text)),
+                reader: PositionReader::new(list(text)),
                 ends,
                 is_needed: false,
                 places: Places::default(),
@@ -76,8 +77,9 @@ impl<'a> PhraseTest<'a> {
                 .enumerate()
                 .for_each(|(key, at)| all[*at].is_needed |= phrase.needs(key));
         }
-        let markers =
-            |at| Box::new([at, at + 1].map(|at| Reader::new(postings.list(column_key(at)))));
+        let markers = |at| {
+            Box::new([at, at + 1].map(|at| PositionReader::new(postings.list(column_key(at)))))
+        };
         let column = phrase.column().filter(|_| has_order).map(markers);
         let words = Words { all, of_keys, row: 0, steps: 0, cancel };
         Self { phrase, words, has_order, column, found: Vec::new() }
@@ -156,9 +158,9 @@ impl PlacesOf for Words<'_> {
 
 /// The positions of a list in one row.
 #[inline]
-fn read(reader: &mut Reader<'_>, row: u32, positions: &mut Vec<u32>) {
+fn read(reader: &mut PositionReader<'_>, row: u32, positions: &mut Vec<u32>) {
     positions.clear();
     if reader.seek(row) == row {
-        reader.positions(positions);
+        positions.extend(reader.positions());
     }
 }

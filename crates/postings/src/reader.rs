@@ -1,6 +1,6 @@
 //! Reads a list forwards, and unpacks only the blocks that are asked for.
 
-use crate::format::{BLOCK_ROWS, Block, END, List, read_positions};
+use crate::format::{BLOCK_ROWS, Block, END, List, Positions};
 use vicinal_distance::{SOUGHT_MAX, Sought, kernels};
 use vicinal_types::Bitmap;
 
@@ -100,13 +100,6 @@ impl<'a> Reader<'a> {
         self.values[self.at]
     }
 
-    /// Appends its positions.
-    pub(crate) fn positions(&mut self, positions: &mut Vec<u32>) {
-        self.unpack_values();
-        let values = &self.values[..self.block.row_count];
-        read_positions(self.list.positions(self.number), values, self.at, positions);
-    }
-
     /// Prefetches the positions of its block.
     #[inline]
     pub(crate) fn prefetch_positions(&self) {
@@ -199,6 +192,37 @@ impl<'a> Reader<'a> {
             self.block.values(&mut self.values);
             self.has_values = true;
         }
+    }
+}
+
+/// A reader that also reads positions.
+pub(crate) struct PositionReader<'a> {
+    pub(crate) rows: Reader<'a>,
+    positions: Positions<'a>,
+    /// The number of the block that they are of.
+    number: Option<usize>,
+}
+
+impl<'a> PositionReader<'a> {
+    #[inline]
+    pub(crate) fn new(list: List<'a>) -> Self {
+        Self { rows: Reader::new(list), positions: Positions::default(), number: None }
+    }
+
+    /// As [`Reader::seek`].
+    #[inline]
+    pub(crate) fn seek(&mut self, row: u32) -> u32 {
+        self.rows.seek(row)
+    }
+
+    /// Those of the row that `seek` has found, ascending.
+    #[inline]
+    pub(crate) fn positions(&mut self) -> impl Iterator<Item = u32> {
+        let Reader { list, number, block, at, .. } = &self.rows;
+        if self.number.replace(*number) != Some(*number) {
+            self.positions.decode(list.positions(*number), block);
+        }
+        self.positions.of(*at)
     }
 }
 

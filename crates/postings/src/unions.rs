@@ -4,7 +4,7 @@
 //! words travels between segments, and none needs a limit.
 
 use crate::error::BuildError;
-use crate::format::{BLOCK_ROWS, END, List, Union, read_positions};
+use crate::format::{BLOCK_ROWS, Block, END, List, Positions, Union};
 use crate::phrases::PhraseTest;
 use crate::postings::Postings;
 use std::collections::BTreeMap;
@@ -205,21 +205,21 @@ fn merged(first: Counted, second: Counted, join: fn(u32, u32) -> u32) -> Counted
 
 /// The rows and positions of the words of some lists.
 fn places_of(lists: &[List<'_>], cancel: &Cancel) -> Result<Vec<(u32, u32)>, Stopped> {
-    let (mut places, mut own) = (Vec::new(), Vec::new());
-    each_block(lists, cancel, |positions, rows, counts| {
+    let (mut places, mut own) = (Vec::new(), Positions::default());
+    each_block(lists, cancel, |(packed, block), rows, _| {
+        own.decode(packed, block);
         for (at, row) in rows.iter().enumerate() {
-            read_positions(positions, counts, at, &mut own);
-            places.extend(own.drain(..).map(|position| (*row, position)));
+            places.extend(own.of(at).map(|position| (*row, position)));
         }
     })?;
     Ok(places)
 }
 
-/// Calls `visit` with the packed positions, the rows and the counts of each block.
-fn each_block(
-    lists: &[List<'_>],
+/// Calls `visit` with the packed positions and the block, the rows and the counts of each block.
+fn each_block<'a>(
+    lists: &[List<'a>],
     cancel: &Cancel,
-    mut visit: impl FnMut(&[u8], &[u32], &[u32]),
+    mut visit: impl FnMut((&'a [u8], &Block<'a>), &[u32], &[u32]),
 ) -> Result<(), Stopped> {
     let (mut rows, mut counts) = ([0; BLOCK_ROWS], [0; BLOCK_ROWS]);
     let blocks = lists.iter().flat_map(|list| {
@@ -231,7 +231,7 @@ fn each_block(
         }
         block.rows(&mut rows);
         block.values(&mut counts);
-        visit(positions, &rows[..block.row_count], &counts[..block.row_count]);
+        visit((positions, &block), &rows[..block.row_count], &counts[..block.row_count]);
     }
     Ok(())
 }

@@ -167,6 +167,22 @@ impl<'a> Block<'a> {
             *value = value.wrapping_add(self.base).wrapping_shl(self.shift.into());
         }
     }
+
+    /// For each row, the sum of its value and those before.
+    #[inline]
+    fn sums_of_values(&self, sums: &mut [u32; BLOCK_ROWS]) {
+        if self.row_count == BLOCK_ROWS && (self.base, self.shift) == (1, 0) {
+            // Counts of words nearly always begin at 1, and then add up as the gaps of rows do.
+            BitPacker4x::new().decompress_strictly_sorted(
+                Some(0),
+                self.values,
+                sums,
+                self.value_width,
+            );
+        } else {
+            add_up(&mut sums[..self.row_count], |at| self.value(at));
+        }
+    }
 }
 
 /// Appends rows of a sparse list as a block, which is plain if it can be. None is below `first`.
@@ -217,24 +233,58 @@ pub(super) fn put_positions(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<u
     pack(bytes, steps.iter().copied(), step_width);
 }
 
-/// Appends the positions of one row of a block, given all its values. Wrong bytes give none.
-pub(crate) fn read_positions(bytes: &[u8], values: &[u32], at: usize, positions: &mut Vec<u32>) {
-    let [count_width, step_width @ 1..=32, ref rest @ ..] = *bytes else { return };
-    let add = |sum: usize, count: u32| sum.wrapping_add(count as usize);
-    let (first, count, steps) = match count_width {
-        COUNTS_ARE_VALUES => (values[..at].iter().copied().fold(0, add), values[at], rest),
-        ..=32 => (
-            (0..at).map(|at| unpack(rest, at, count_width)).fold(0, add),
-            unpack(rest, at, count_width),
-            rest.get(packed_bytes(values.len(), count_width)..).unwrap_or_default(),
-        ),
-        _ => return,
-    };
-    if packed_bytes(add(first, count), step_width) <= steps.len() {
+/// The positions of the rows of one block.
+pub(crate) struct Positions<'a> {
+    /// For each row, how many positions it and the rows before it have.
+    ends: [u32; BLOCK_ROWS],
+    /// Empty if the bytes are wrong.
+    steps: &'a [u8],
+    step_width: u8,
+}
+
+impl Default for Positions<'_> {
+    #[inline]
+    fn default() -> Self {
+        Self { ends: [0; _], steps: &[], step_width: 1 }
+    }
+}
+
+impl<'a> Positions<'a> {
+    /// Goes on to another block. Wrong bytes have no positions.
+    #[inline]
+    pub(crate) fn decode(&mut self, bytes: &'a [u8], block: &Block<'_>) {
+        self.steps = &[];
+        let [count_width, step_width @ 1..=32, ref rest @ ..] = *bytes else { return };
+        self.step_width = step_width;
+        if count_width == COUNTS_ARE_VALUES {
+            block.sums_of_values(&mut self.ends);
+            self.steps = rest;
+        } else if count_width <= 32 {
+            add_up(&mut self.ends[..block.row_count], |at| unpack(rest, at, count_width));
+            self.steps = rest.get(packed_bytes(block.row_count, count_width)..).unwrap_or_default();
+        }
+    }
+
+    /// Those of the row at a place in the block, ascending.
+    #[inline]
+    pub(crate) fn of(&self, at: usize) -> impl Iterator<Item = u32> {
+        let before = self.ends[at.wrapping_sub(1) % BLOCK_ROWS];
+        let start = if at == 0 { 0 } else { before as usize };
+        let end = self.ends[at % BLOCK_ROWS] as usize;
+        let is_whole = packed_bytes(end, self.step_width) <= self.steps.len();
         let mut last = 0_u32;
-        positions.extend((first..add(first, count)).map(|at| {
-            last = last.saturating_add(unpack(steps, at, step_width));
+        (start..if is_whole { end } else { 0 }).map(move |at| {
+            last = last.saturating_add(unpack(self.steps, at, self.step_width));
             last
-        }));
+        })
+    }
+}
+
+#[inline]
+fn add_up(sums: &mut [u32], value: impl Fn(usize) -> u32) {
+    let mut sum = 0_u32;
+    for (at, so_far) in sums.iter_mut().enumerate() {
+        sum = sum.wrapping_add(value(at));
+        *so_far = sum;
     }
 }
