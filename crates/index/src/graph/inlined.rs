@@ -499,6 +499,7 @@ impl Graph {
         pools: &mut Pools,
         work: &mut Work,
     ) -> Vec<Neighbor> {
+        let beam = scratch.beam();
         let (order, found) = (self.order.get(), &mut scratch.found);
         if search.allowed.is_some() {
             found.retain(|found| self.any_passes(order[found.id() as usize], search.allowed));
@@ -508,7 +509,9 @@ impl Graph {
         let (keep, margin) = if search.is_shortlist {
             (needed, None)
         } else {
-            self.body.compared_again(search, needed)
+            // A judge widens the beam beyond the effort that the walk began with.
+            let effort = search.effort.max(beam);
+            self.body.compared_again(&Search { effort, ..*search }, needed)
         };
         for found in found.iter_mut() {
             *found = Ranked::new(found.key(), order[found.id() as usize]);

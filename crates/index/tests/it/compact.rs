@@ -1,10 +1,11 @@
 //! The compact graph and short records: their size, their recall, merges, and their stored forms.
 
 use crate::data::{Random, build_as, clustered, exact, l2, open, pool, recall, search, store};
+use std::cell::Cell;
 use std::path::Path;
 use vicinal_index::{
-    Calibration, Former, Index, IndexError, IndexParams, Known, Progress, RowMap, Section, Vectors,
-    calibrate, section,
+    Calibration, Former, Guide, Index, IndexError, IndexParams, Known, Progress, RowMap, Scratch,
+    Search, Section, Vectors, calibrate, section,
 };
 use vicinal_types::{Among, Bitmap, Cancel, GraphCodes, GraphParams, RecallCurve};
 
@@ -50,6 +51,39 @@ fn far_clusters_of_different_density_are_coded_from_their_own_centres() {
         |at: usize| centres[at % 128] + [1.0, 0.05, 5.0, 0.3][at / 32 % 4] * random.normal();
     let data = split(32, &(0..4_000 * 32).map(value).collect::<Vec<_>>());
     check(&build_as(COMPACT, &data.0, 2), &data, None);
+}
+
+/// The cluster is too rare for a build to choose finer codes, and its rows differ by less than their error.
+#[test]
+fn a_widened_walk_compares_enough_rows_of_a_tight_cluster() {
+    const DIM: usize = 64;
+    const TIGHT: usize = 60;
+    let mut values = clustered(9_000, DIM, 20, 7);
+    let mut random = Random(7);
+    let centre = values[..DIM].to_vec();
+    values.extend((0..(TIGHT + 5) * DIM).map(|at| centre[at % DIM] + 0.001 * random.normal()));
+    let all = store(l2(64), &values);
+    let rows = all.some(0..all.len() - 5);
+    for params in [COMPACT, IndexParams::Graph(GraphParams::inlined(16, 64, 42))] {
+        let index = build_as(params, &rows, 2);
+        for query in (rows.len()..all.len()).map(|row| all.row(row)) {
+            let wider = Cell::new(Some(256));
+            let judge = |_| wider.take();
+            let scratch = &mut Scratch::default();
+            let search = Search::new(10, 4);
+            let attempt = index.attempt(
+                &rows,
+                query,
+                &search,
+                Guide::Walk(&judge),
+                scratch,
+                &Cancel::never(),
+            );
+            let found = attempt.expect("it is not stopped").neighbors.expect("it suits the query");
+            let share = recall(&found, &exact(&rows, query, 10, None), None);
+            assert!(share >= 0.9, "{params:?}: recall {share}");
+        }
+    }
 }
 
 #[test]

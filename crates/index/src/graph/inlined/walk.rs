@@ -250,6 +250,11 @@ impl GraphScratch {
         self.pool.last_of_answer()
     }
 
+    /// The last beam of a walk that had a judge. Otherwise 0.
+    pub(super) fn beam(&self) -> usize {
+        self.pool.beam()
+    }
+
     /// Makes a vertex a candidate.
     pub(super) fn offer(&mut self, kernels: &Kernels, key: f32, vertex: u32) {
         self.pool.offer(kernels, key, vertex);
