@@ -53,6 +53,7 @@ export const flows = {
   async "typos, a formula and MMR rank, and the plan says how"(visit) {
     await visit.open("playground", { c, text: "aaaac", typos: "1" });
     await seesHits(visit, "aaaaa aaaab");
+    await visit.unfold("Options");
     await visit.fill({ Formula: "score + id", Diversity: "0.1" });
     await visit.click("Search");
     await seesHits(visit, "aaaab aaaaa");
