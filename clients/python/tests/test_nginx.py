@@ -1,9 +1,11 @@
 """Loads and searches behind nginx: the compiled wheel by `grpc_pass`, the other by `proxy_pass`."""
 
 import contextlib
+import json
 import re
 import socket
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -220,6 +222,44 @@ def test_the_limit_of_the_server_halves_batches_too() -> None:
     settings = {"search.profile_machine": False, "limits.message_bytes": 20_000}
     with vicinal.local(settings=settings) as db:
         assert len(db.create("rows", {"vector": VECTORS[:14]}, metric="l2")) == 14
+
+
+def imported(proxy: Proxy, *words: object) -> dict[str, Any]:
+    command = [sys.executable, "-P", "-m", "vicinal", "import", "-c", "rows", "--json"]
+    output = subprocess.check_output([*command, "--address", proxy.db.address, *map(str, words)])
+    report: dict[str, Any] = json.loads(output)
+    return report
+
+
+@compiled_only("the commands speak gRPC")
+def test_the_command_imports_files(db: Database, proxy: Proxy, tmp_path: Path) -> None:
+    file = tmp_path / "rows.npy"
+    np.save(file, VECTORS[:1_000])
+    assert imported(proxy, "--metric", "l2", file)["rows"] == 1_000
+    # The halves of one batch have known and new rows.
+    np.save(file, VECTORS)
+    report = imported(proxy, file)
+    assert (report["rows"], report["already_there"]) == (2_000, 1_000)
+    for mode, vectors in ("--upsert", -VECTORS), ("--update", VECTORS):
+        np.save(file, vectors)
+        imported(proxy, mode, file)
+        assert np.array_equal(db["rows"].get(range(3_000), columns="vector")["vector"], vectors)
+    assert all(proxy.logged(method, 413) for method in ("Insert", "Upsert", "Update"))
+
+
+@compiled_only("the commands speak gRPC")
+def test_the_command_imports_a_folder(db: Database, tmp_path: Path) -> None:
+    (folder := tmp_path / "notes").mkdir()
+    for at in range(60):
+        (folder / f"{at}.md").write_text(f"Note {at}. " * 50)
+    server = manual_server().replace("{", "{ client_max_body_size 8k;", 1)
+    with nginx(server, db, tmp_path) as proxy:
+        imported(proxy, folder)
+        assert len(db["rows"]) == 60 and proxy.logged("Upsert", 413)
+        (folder / "long.md").write_text("A long note. " * 2_000)
+        with pytest.raises(subprocess.CalledProcessError):
+            imported(proxy, folder)
+        assert len(db["rows"]) == 60
 
 
 @compiled_only("the portable one has no multiplexed stream")

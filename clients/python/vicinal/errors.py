@@ -1,7 +1,5 @@
 """The exceptions of the client, one class for each kind of failure."""
 
-import re
-
 
 class Error(Exception):
     """A failed call. If the server refused it, the text is the server's."""
@@ -86,13 +84,6 @@ _TOO_LARGE = (
     "the body is longer than",
 )
 
-# The compiled module has the HTTP status of a proxy's answer only in the text of its gRPC library,
-# which differs for answers with and without a body.
-_GRPC_413 = re.compile(
-    r"(protocol error: .* while receiving response with status:"
-    r"|grpc-status header missing, mapped from HTTP status code) 413\b[^;]*"
-)
-
 _BY_CODE: dict[int, type[Error]] = {
     1: Cancelled,
     3: InvalidArgument,
@@ -121,8 +112,6 @@ def from_code(
 ) -> Error:
     """Returns the exception for a gRPC status code."""
     error = _BY_CODE.get(code, Internal)(message)
-    if isinstance(error, Internal) and (found := _GRPC_413.match(message)):
-        error = ResourceExhausted(TOO_LARGE_FOR_PROXY + message[found.end() :])
     if earliest_us is not None:
         error = OutOfReach(message)
         error.earliest_us = earliest_us

@@ -66,6 +66,12 @@ impl Error {
         }
     }
 
+    /// Whether a proxy or the server has refused the request for its size, so that parts of it may pass.
+    pub fn is_too_large(&self) -> bool {
+        let Self::Refused { code: Code::ResourceExhausted, message } = self else { return false };
+        [TOO_LARGE_FOR_PROXY, TOO_LARGE_FOR_SERVER].iter().any(|start| message.starts_with(start))
+    }
+
     /// Adds a likely cause for a client that shows a certificate. Under TLS 1.3 the server refuses it
     /// after the client's handshake has ended, and hyper often reports only the closed connection.
     pub(crate) fn doubt_certificate(&mut self) {
@@ -86,6 +92,10 @@ impl Error {
     pub(crate) fn from_status(status: &Status, address: &str) -> Self {
         let address = address.to_owned();
         let Some(source) = status.source() else {
+            if is_413(status) {
+                let message = TOO_LARGE_FOR_PROXY.to_owned();
+                return Self::Refused { code: Code::ResourceExhausted, message };
+            }
             return Self::Refused { code: status.code(), message: sentence(status) };
         };
         if chain(source).any(|cause| cause.is::<tonic::TimeoutExpired>()) {
@@ -99,6 +109,20 @@ impl Error {
         }
         Self::Refused { code, message: sentence(status) }
     }
+}
+
+const TOO_LARGE_FOR_PROXY: &str = "a proxy refuses the request as too large, with the status 413; \
+    raise its limit, which is `client_max_body_size` in nginx, or send less at once";
+
+/// How servers begin to refuse a request for its size.
+const TOO_LARGE_FOR_SERVER: &str = "the request's message is longer than";
+
+/// Whether the answer had the HTTP status 413. tonic has that only in its text, which differs for
+/// answers with and without a body.
+fn is_413(status: &Status) -> bool {
+    let text = status.message();
+    text.starts_with("grpc-status header missing, mapped from HTTP status code 413")
+        || text.starts_with("protocol error:") && text.contains("response with status: 413")
 }
 
 /// How servers begin to refuse a call that they lack. This client misspells none, so the call is a later one.

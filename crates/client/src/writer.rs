@@ -4,6 +4,7 @@ use crate::collection::Collection;
 use crate::error::{Error, Result};
 use crate::failed::{Failed, detailed};
 use crate::filter::Filter;
+use crate::halving::{Answered, Halving};
 use crate::proto::Copies;
 use crate::rows::Rows;
 use crate::upsert::NewIds;
@@ -62,12 +63,13 @@ impl Written {
     }
 }
 
-/// The answer to one batch.
+/// The answer to one request.
 type Landed = (Written, Option<Copies>);
 
 /// Gathers rows into batches and keeps several of them in flight.
 ///
-/// A batch leaves when it is full, or [a while](Self::send_after) after its first row came.
+/// A batch leaves when it is full, or [a while](Self::send_after) after its first row came. One that
+/// is too large for a proxy or the server is sent again [in halves](Halving).
 ///
 /// Batches that are in flight together may be applied in any order: do not put
 /// two versions of one row into a writer.
@@ -80,7 +82,8 @@ pub struct Writer {
     send_after: Option<Duration>,
     /// A task for each batch, from its first row on. They are aborted before `open` is dropped,
     /// which would send its rows.
-    flying: JoinSet<Result<Landed, Failed>>,
+    flying: JoinSet<Result<Vec<Answered<Landed>>, Failed>>,
+    halving: Halving,
     /// One permit for each batch that may be in flight.
     places: Arc<Semaphore>,
     open: Option<Open>,
@@ -150,6 +153,7 @@ impl Writer {
             new_ids: NewIds::Inserted,
             send_after: Some(SEND_AFTER),
             flying: JoinSet::new(),
+            halving: Halving::default(),
             places: Arc::new(Semaphore::new(options.in_flight.min(Semaphore::MAX_PERMITS))),
             open: None,
             written: Written::default(),
@@ -256,6 +260,7 @@ impl Writer {
         let (collection, places) = (self.collection.clone(), Arc::clone(&self.places));
         let (on_existing, new_ids) = (self.options.on_existing, self.new_ids);
         let condition = self.condition.clone();
+        let halving = self.halving.clone();
         let told = tokio::time::timeout(self.send_after.unwrap_or(Duration::MAX), told);
         self.flying.spawn(async move {
             let given = told.await.ok().and_then(Result::ok);
@@ -264,12 +269,15 @@ impl Writer {
                 None => places.acquire_owned().await.expect("nothing closes it"),
             };
             let rows = waiting.lock().take().expect("only this task takes them");
-            match on_existing {
-                OnExisting::Keep => detailed(insert(&collection, rows)).await,
-                OnExisting::Replace => {
-                    detailed(upsert(&collection, rows, condition, new_ids)).await
+            let send = |rows| async {
+                match on_existing {
+                    OnExisting::Keep => insert(&collection, rows).await,
+                    OnExisting::Replace => {
+                        upsert(&collection, rows, condition.clone(), new_ids).await
+                    }
                 }
-            }
+            };
+            detailed(halving.send(rows, send)).await
         });
     }
 
@@ -295,20 +303,25 @@ impl Writer {
         Ok(())
     }
 
-    fn landed(&mut self, outcome: Result<Result<Landed, Failed>, JoinError>) -> Result<()> {
-        let (batch, copies) = match outcome {
-            Ok(batch) => batch?,
+    fn landed(
+        &mut self,
+        outcome: Result<Result<Vec<Answered<Landed>>, Failed>, JoinError>,
+    ) -> Result<()> {
+        let parts = match outcome {
+            Ok(parts) => parts?,
             Err(error) => match error.try_into_panic() {
                 Ok(panic) => std::panic::resume_unwind(panic),
                 Err(_) => return Err(Error::Invalid("the runtime is shutting down".into())),
             },
         };
-        self.copies = Copies::weakest(self.copies.into_iter().chain(copies));
-        self.written.rows += batch.rows;
-        self.written.inserted += batch.inserted;
-        self.written.replaced += batch.replaced;
-        self.written.already_there += batch.already_there;
-        self.written.left_out += batch.left_out;
+        for Answered { answer: (batch, copies), .. } in parts {
+            self.copies = Copies::weakest(self.copies.into_iter().chain(copies));
+            self.written.rows += batch.rows;
+            self.written.inserted += batch.inserted;
+            self.written.replaced += batch.replaced;
+            self.written.already_there += batch.already_there;
+            self.written.left_out += batch.left_out;
+        }
         Ok(())
     }
 }

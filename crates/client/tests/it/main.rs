@@ -151,6 +151,30 @@ async fn writer_cuts_by_rows_and_bytes_and_bounds_what_flies() {
 }
 
 #[tokio::test]
+async fn writer_halves_what_a_proxy_refuses_and_keeps_the_size_97() {
+    let refusals = [
+        Status::unknown("grpc-status header missing, mapped from HTTP status code 413"),
+        Status::resource_exhausted("the request's message is longer than 9 bytes"),
+    ];
+    for refusal in refusals {
+        let server = server::start(Script::fail(2, refusal.clone())).await;
+        let options = WriterOptions { batch_rows: 100, in_flight: 1, ..Default::default() };
+        let mut writer = connect(&server.address).await.collection("c").writer(options);
+        writer.push(rows(0..100)).await.expect("taken");
+        writer.push(rows(100..200)).await.expect("taken");
+        assert_eq!(writer.finish().await.expect("written").inserted, 200);
+        assert_eq!(server.batch_rows(), [&[100, 50][..], &[25; 8]].concat());
+
+        let server = server::start(Script::fail(9, refusal)).await;
+        let mut writer = connect(&server.address).await.collection("c").writer(options);
+        writer.push(rows(7..11)).await.expect("taken");
+        let error = writer.finish().await.expect_err("even one row is refused");
+        assert_eq!(error.code(), Code::ResourceExhausted);
+        assert!(error.to_string().starts_with("the row with id 7 alone is too large: "), "{error}");
+    }
+}
+
+#[tokio::test]
 async fn writer_reports_the_first_failure_and_refuses_giant_parts() {
     let script = Script::fail(1, Status::resource_exhausted("disk is full"));
     let server = server::start(script).await;

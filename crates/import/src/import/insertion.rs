@@ -4,7 +4,7 @@ use super::comparison::{Found, StoredRows};
 use std::sync::Arc;
 use tokio::task::JoinSet;
 use vicinal_client::proto::Copies;
-use vicinal_client::{RowId, Rows};
+use vicinal_client::{Answered, Halving, RowId, Rows};
 use vicinal_files::{Batch, IdSource, Place};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
@@ -21,6 +21,7 @@ pub(super) struct Insertion {
     /// are sent. Afterwards the server skips existing rows itself.
     is_resuming: bool,
     in_flight: usize,
+    halving: Halving,
     flying: JoinSet<Result<Added, Failure>>,
     added: Added,
 }
@@ -47,7 +48,15 @@ impl Insertion {
     pub(super) fn new(stored: StoredRows, ids: &IdSource, in_flight: usize) -> Self {
         let is_resuming = stored.rows_before > 0;
         let (stored, flying, added) = (Arc::new(stored), JoinSet::new(), Added::default());
-        Self { stored, ids: ids.clone(), is_resuming, in_flight, flying, added }
+        Self {
+            stored,
+            ids: ids.clone(),
+            is_resuming,
+            in_flight,
+            halving: Halving::default(),
+            flying,
+            added,
+        }
     }
 
     /// Whether all rows so far already existed, as after an interruption or when a file is imported
@@ -60,6 +69,7 @@ impl Insertion {
     pub(super) async fn push(&mut self, Batch { rows, places, .. }: Batch) -> Result<(), Failure> {
         self.land(self.in_flight - 1).await?;
         let stored = Arc::clone(&self.stored);
+        let halving = self.halving.clone();
         let (is_resuming, is_numbered) = (self.is_resuming, self.ids.may_be_positions());
         self.flying.spawn(async move {
             if is_resuming {
@@ -70,7 +80,7 @@ impl Insertion {
                     return Ok(Added::of(0, &found, &places, &rows));
                 }
             }
-            insert(&stored, &places, rows).await
+            insert(&stored, &halving, &places, rows).await
         });
         // Wait for the first batch. It reveals a clash with another file's row numbers before any
         // row is written.
@@ -137,22 +147,34 @@ impl Insertion {
 }
 
 /// Sends rows, and compares those that already exist.
-async fn insert(stored: &StoredRows, places: &[Place], rows: Rows) -> Result<Added, Failure> {
+async fn insert(
+    stored: &StoredRows,
+    halving: &Halving,
+    places: &[Place],
+    rows: Rows,
+) -> Result<Added, Failure> {
     // Keep only what the comparison needs. The request consumes the rest.
     let sent = stored.compared(&rows);
-    let answer = stored.collection.insert(rows).await?;
-    let there: Vec<_> = answer.already_exists.iter().map(|at| *at as usize).collect();
+    let mut written = Added::default();
+    let mut there = Vec::new();
+    let parts = halving.send(rows, |rows| stored.collection.insert(rows)).await?;
+    for Answered { rows, answer } in parts {
+        let counted = answer.inserted + answer.already_exists.len() as u64;
+        written.add(Added {
+            inserted: answer.inserted,
+            pending: Copies::uncounted(answer.copies, rows.len() as u64, counted),
+            copies: answer.copies,
+            ..Added::default()
+        });
+        there.extend(answer.already_exists.iter().map(|at| rows.start + *at as usize));
+    }
     let found = stored.find(&sent, &there).await?;
     Ok(Added {
-        pending: Copies::uncounted(
-            answer.copies,
-            sent.len() as u64,
-            answer.inserted + there.len() as u64,
-        ),
-        copies: answer.copies,
+        pending: written.pending,
+        copies: written.copies,
         hidden: found.absent.len() as u64,
         first_hidden: found.absent.first().map(|at| (places[*at].clone(), sent.ids().get(*at))),
-        ..Added::of(answer.inserted, &found, places, &sent)
+        ..Added::of(written.inserted, &found, places, &sent)
     })
 }
 

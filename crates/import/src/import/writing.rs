@@ -6,7 +6,7 @@ use super::options::{Mode, Options};
 use super::row_rule::update_failure;
 use tokio::task::JoinSet;
 use vicinal_client::proto::{Copies, UpdateResponse};
-use vicinal_client::{Collection, Filter, OnExisting, Writer, WriterOptions};
+use vicinal_client::{Answered, Collection, Filter, Halving, OnExisting, Writer, WriterOptions};
 use vicinal_files::{Batch, ChunkSize, Layout};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
@@ -61,8 +61,8 @@ pub(super) struct Updates {
     collection: Collection,
     condition: Option<Filter>,
     in_flight: usize,
-    /// Each gives its number of rows and its answer.
-    flying: JoinSet<vicinal_client::Result<(u64, UpdateResponse)>>,
+    halving: Halving,
+    flying: JoinSet<vicinal_client::Result<Vec<Answered<UpdateResponse>>>>,
     loaded: Loaded,
 }
 
@@ -99,10 +99,14 @@ impl Writing {
                 }
                 Self::Upsert(Box::new(if existing_only { writer.existing_only() } else { writer }))
             }
-            Mode::Update => {
-                let (flying, loaded) = (JoinSet::new(), Loaded::default());
-                Self::Update(Box::new(Updates { collection, condition, in_flight, flying, loaded }))
-            }
+            Mode::Update => Self::Update(Box::new(Updates {
+                collection,
+                condition,
+                in_flight,
+                halving: Halving::default(),
+                flying: JoinSet::new(),
+                loaded: Loaded::default(),
+            })),
         }
     }
 
@@ -175,15 +179,18 @@ impl Updates {
     async fn push(&mut self, Batch { rows, key, .. }: Batch) -> Result<(), Failure> {
         self.land(self.in_flight - 1).await?;
         let (collection, condition) = (self.collection.clone(), self.condition.clone());
+        let halving = self.halving.clone();
         self.flying.spawn(async move {
-            let count = rows.len() as u64;
-            let answer = match (key.map(|key| collection.tenant(key)), condition) {
-                (None, None) => collection.update(rows).await,
-                (None, Some(condition)) => collection.update_if(rows, condition).await,
-                (Some(tenant), None) => tenant.update(rows).await,
-                (Some(tenant), Some(condition)) => tenant.update_if(rows, condition).await,
+            let tenant = key.map(|key| collection.tenant(key));
+            let send = |rows| async {
+                match (&tenant, condition.clone()) {
+                    (None, None) => collection.update(rows).await,
+                    (None, Some(condition)) => collection.update_if(rows, condition).await,
+                    (Some(tenant), None) => tenant.update(rows).await,
+                    (Some(tenant), Some(condition)) => tenant.update_if(rows, condition).await,
+                }
             };
-            Ok((count, answer?))
+            halving.send(rows, send).await
         });
         Ok(())
     }
@@ -193,14 +200,16 @@ impl Updates {
         while self.flying.len() > left_max
             && let Some(outcome) = self.flying.join_next().await
         {
-            let answer =
+            let parts =
                 outcome.map_err(|error| Failure::new(format!("writing stopped: {error}")))?;
-            let (count, answer) = answer.map_err(update_failure)?;
-            let (loaded, missing) = (&mut self.loaded, answer.missing.len() as u64);
-            loaded.updated += answer.updated;
-            loaded.left_out += missing;
-            loaded.pending += Copies::uncounted(answer.copies, count, answer.updated + missing);
-            loaded.copies = Copies::weakest(loaded.copies.into_iter().chain(answer.copies));
+            for Answered { rows, answer } in parts.map_err(update_failure)? {
+                let count = rows.len() as u64;
+                let (loaded, missing) = (&mut self.loaded, answer.missing.len() as u64);
+                loaded.updated += answer.updated;
+                loaded.left_out += missing;
+                loaded.pending += Copies::uncounted(answer.copies, count, answer.updated + missing);
+                loaded.copies = Copies::weakest(loaded.copies.into_iter().chain(answer.copies));
+            }
         }
         Ok(())
     }

@@ -52,9 +52,32 @@ impl Store {
         Ok(all)
     }
 
+    /// Writes some files, in smaller groups if they are too large for one request. A file is never
+    /// split, so that no reader sees two versions of it.
+    pub(super) async fn write(&self, files: &[Change<'_>]) -> Result<(), Failure> {
+        // The next group is the last.
+        let mut waiting = vec![files];
+        while let Some(group) = waiting.pop() {
+            match (self.replace(group).await, group) {
+                (Err(error), [file]) if error.is_too_large() => {
+                    let path = file.path;
+                    return Err(Failure::new(format!(
+                        "the file `{path}` alone is too large: {error}"
+                    )));
+                }
+                (Err(error), [_, _, ..]) if error.is_too_large() => {
+                    let (front, back) = group.split_at(group.len() / 2);
+                    waiting.extend([back, front]);
+                }
+                (outcome, _) => outcome?,
+            }
+        }
+        Ok(())
+    }
+
     /// Puts the new chunks of some files in the place of those that they have lost. The others are not
     /// written again, because that would reset the columns that a user has added.
-    pub(super) async fn write(&self, files: &[Change<'_>]) -> Result<(), Failure> {
+    async fn replace(&self, files: &[Change<'_>]) -> vicinal_client::Result<()> {
         let all = files.iter().flat_map(|of| of.chunks.iter().map(move |chunk| (of, chunk)));
         let (kept, new): (Vec<_>, Vec<_>) =
             all.partition(|(of, chunk)| of.stored.contains_key(&chunk.id));
@@ -72,7 +95,7 @@ impl Store {
     }
 
     /// Sets the starts that have changed. After an interruption, the next import sees those that have not.
-    async fn note_moves(&self, kept: &[(&Change<'_>, &Chunk)]) -> Result<(), Failure> {
+    async fn note_moves(&self, kept: &[(&Change<'_>, &Chunk)]) -> vicinal_client::Result<()> {
         let mut by_tenant = BTreeMap::<_, Vec<_>>::new();
         for (of, chunk) in kept.iter().filter(|(of, it)| of.stored[&it.id] != start_of(it)) {
             let tenant = match &*self.shard_key {
