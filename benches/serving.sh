@@ -2,7 +2,8 @@
 # Measures the searches that applications send, over gRPC with default settings: k of 1, 10 and 100,
 # with returned columns, and under filters with a new value in every request. It does so at rest,
 # while rows are written, and with growing rows. The part `scattered` has filters that 1 to 25 % of the
-# rows pass. Then Qdrant's engine, Milvus, pgvector and Redis get the same searches.
+# rows pass. The part `account` divides a search's time into that of the index alone, and the rest.
+# Then Qdrant's engine, Milvus, pgvector and Redis get the same searches.
 # Prints tables, and draws DIR/SET/peers.svg.
 #
 #   VICINAL_DATASETS=FOLDER benches/serving.sh DIR [--sets NAME…] [--parts NAME…] [--help]

@@ -27,11 +27,10 @@ from changes import (
     recall,
 )
 from files import METRICS, PLAIN, Files
-from measure import CPU, head, row, say
-from peer import cpu_of
+from measure import head, row, say
 from plot import plot_rates
 from rows import Floats
-from server import Report, Server
+from server import CPU, Report, Server
 
 
 class Writer:
@@ -87,15 +86,6 @@ def spelled(vector: Floats) -> str:
     return base64.b64encode(vector.astype("<f4").tobytes()).decode()
 
 
-def answering_seconds(thread: Path) -> float:
-    try:
-        answers = (thread / "comm").read_text().startswith(("serve", "search"))
-        return int((thread / "schedstat").read_text().split()[0]) / 1e9 if answers else 0
-    except (FileNotFoundError, ProcessLookupError):
-        # The threads of a merge end with it.
-        return 0
-
-
 class Run:
     """One server with its rows."""
 
@@ -114,12 +104,6 @@ class Run:
         segments = self.server.run(self.server.program, "describe", "-c", "rows")["segments"]
         more = recall(probes, self.keys) | {"written": written if changes else 0}
         return searching.result() | more | {"segments": [it["rows"] for it in segments]}
-
-    def upkeep_seconds(self) -> float:
-        """The server's CPU time outside the threads that answer requests, which never end."""
-        process = self.server.process.pid
-        threads = Path(f"/proc/{process}/task").iterdir()
-        return cpu_of(process) - sum(map(answering_seconds, threads))
 
     def restart(self, before: float) -> None:
         self.server.restart()
@@ -151,11 +135,11 @@ class Run:
         for report in rest:
             show("at rest", report)
         ends = range(WINDOW_SECONDS, self.options.seconds + 1, WINDOW_SECONDS)
-        before = self.upkeep_seconds()
+        before = self.server.upkeep_seconds()
         busy = [show(end, self.window(changes=True)) for end in ends]
         written = sum(report["written"] for report in busy) * WINDOW_SECONDS
         changed = written * (self.options.replaced + self.options.others)
-        upkeep = (self.upkeep_seconds() - before) * 1e6 / changed
+        upkeep = (self.server.upkeep_seconds() - before) * 1e6 / changed
         shares = [report["qps"] / rate for report in busy]
         found = mean(report["recall"] for report in busy)
         for _ in range(2):

@@ -64,7 +64,7 @@ def send(server: Server, update: Update, in_parts: bool) -> float:
 
 def measure(server: Server, update: Update, in_parts: bool) -> None:
     say(f"loading {update.rows:,} rows into {server.program}")
-    _, load_cpu = server.load(write_rows(server.files, update.rows))
+    load_cpu = server.load(write_rows(server.files, update.rows)).cpu_seconds
     inserts = server.metric("vicinal_index_inserts_total")
     at_rest = most = server.megabytes("RssAnon")
     say("updating them")

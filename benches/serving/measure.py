@@ -10,12 +10,13 @@ from pathlib import Path
 from statistics import median, quantiles
 
 import recalls
+from account import Accountant
 from files import FILTERED, METRICS, PLAIN, SCATTERED, UNFILTERED, Case, Files
-from server import Report, Server
+from server import CPU, Report, Server
+from table import ASKED
 
-CPU = "server_cpu_us_per_query"
 PEERS = {"qdrant": "Qdrant's engine", "milvus": "Milvus", "pgvector": "pgvector", "redis": "Redis"}
-PARTS = ["plain", "filters", "scattered", "writes", "growing", *PEERS]
+PARTS = ["plain", "account", "filters", "scattered", "writes", "growing", *PEERS]
 ROUND_SECONDS = 2
 
 
@@ -63,13 +64,13 @@ class Run:
         self.load_seconds: list[float] = []
 
     def load(self) -> None:
-        titles = ["s until indexed", "CPU s until merged", "resident MB", "at the peak"]
+        titles = ["s until indexed", "cores busy", "CPU s until merged", "resident MB", "at the peak"]
         head(f"{self.name}: the load", "program", *titles)
         for server, name in zip(self.servers, ["VICINAL", "OLD"], strict=False):
             say(f"loading {self.name} into {name}")
-            seconds = server.load(server.import_words("sealed"))
-            self.load_seconds.append(seconds[0])
-            times = [f"{of:.1f}" for of in seconds]
+            load = server.load(server.import_words("sealed"))
+            self.load_seconds.append(load.seconds)
+            times = [f"{load.seconds:.1f}", f"{load.busy:.0%}", f"{load.cpu_seconds:.1f}"]
             row(name, *times, *(f"{server.megabytes(of):,.0f}" for of in ("VmRSS", "VmHWM")))
 
     def plain(self) -> None:
@@ -89,6 +90,19 @@ class Run:
             old = [[*figures(of)[::3], ratio(rounds[0], of)] for of in rounds[1:]]
             row(case.name, *figures(rounds[0]), *(cell for cells in old for cell in cells))
             self.own[case.name] = middle(rounds[0], CPU), middle(rounds[0], "recall")
+
+    def account(self) -> None:
+        """Where the time of a search for ten rows goes."""
+        accountant = Accountant(self.new, self.files)
+        accountant.index_curve(ASKED)
+        self.new.search(PLAIN, self.options.warm, "warm")
+        rounds = [accountant.round(ROUND_SECONDS) for _ in range(self.options.pairs)]
+        recall = median(of.recall for of in rounds)
+        head(f"{self.name}: a search that finds {recall:.3f}", "part", "CPU µs", "share")
+        for name in rounds[0].parts():
+            micros = median(of.parts()[name] for of in rounds)
+            share = median(of.parts()[name] / of.server for of in rounds)
+            row(name, f"{micros:.1f}", f"{share:.2f}")
 
     def filters(self, cases: list[Case], state: str, warm_seconds: float) -> None:
         """Each round has all filters, and a search without one."""
@@ -172,6 +186,8 @@ def measure(options: argparse.Namespace, files: Files) -> None:
         run.load()
         if "plain" in options.parts:
             run.plain()
+        if "account" in options.parts:
+            run.account()
         if "filters" in options.parts:
             run.filters(FILTERED, "sealed", options.warm)
         if "scattered" in options.parts:

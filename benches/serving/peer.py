@@ -21,6 +21,7 @@ from typing import Any
 import numpy as np
 from files import FILTERED, JUDGED_FILTERED, UNFILTERED, Case, Files
 from rows import Floats, Rows, Values
+from server import cpu_of
 
 EFFORTS = [10, 16, 24, 36, 54, 80, 120, 180, 270, 400, 600, 1_000]
 BATCH = 2_000
@@ -41,11 +42,6 @@ def batches(base: Floats, rows: Rows) -> Iterator[tuple[Floats, dict[str, list[A
     for first in range(0, len(base), BATCH):
         some = range(first, min(first + BATCH, len(base)))
         yield base[first : some.stop], rows.columns(some)
-
-
-def cpu_of(process: int) -> float:
-    fields = Path(f"/proc/{process}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 @contextmanager

@@ -8,15 +8,44 @@ import subprocess
 import time
 import urllib.request
 from collections.abc import Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from files import Case, Files
 
 Report = dict[str, Any]
+# The field of a report that has the cost of a search.
+CPU = "server_cpu_us_per_query"
 
 # Merges begin some time after the last write. A server that rests for this long has none left.
 QUIET_SECONDS = 35
+
+
+def cpu_of(process: int) -> float:
+    fields = Path(f"/proc/{process}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def answering_seconds(thread: Path) -> float:
+    try:
+        answers = (thread / "comm").read_text().startswith(("serve", "search"))
+        return int((thread / "schedstat").read_text().split()[0]) / 1e9 if answers else 0
+    except (FileNotFoundError, ProcessLookupError):
+        # The threads of a merge end with it.
+        return 0
+
+
+@dataclass(frozen=True)
+class Load:
+    """The cost of an import."""
+
+    # Until all rows are indexed.
+    seconds: float
+    # The CPU time of the server and the command in those seconds, as a share of all cores.
+    busy: float
+    # The server's, until it is idle.
+    cpu_seconds: float
 
 
 class Server:
@@ -73,11 +102,17 @@ class Server:
         words = ["import", "-c", "rows", "--metric", self.files.metric, "--type", "meta=json"]
         return [*words, "--columns", f"{rows}.parquet", f"{rows}.npy"]
 
-    def load(self, words: Sequence[object]) -> tuple[float, float]:
-        """Returns the seconds until all rows are indexed, and the CPU seconds until it is idle."""
+    def load(self, words: Sequence[object]) -> Load:
+        def cpu_seconds() -> float:
+            times = os.times()
+            return cpu_of(self.process.pid) + times.children_user + times.children_system
+
+        before = cpu_seconds()
         began = time.monotonic()
         self.run(self.program, *words, "--wait-indexed")
-        return time.monotonic() - began, self.cpu_seconds_when_idle()
+        seconds = time.monotonic() - began
+        busy = (cpu_seconds() - before) / seconds / len(os.sched_getaffinity(0))
+        return Load(seconds, busy, self.cpu_seconds_when_idle())
 
     def cpu_seconds_when_idle(self) -> float:
         cpu_us, quiet = self.cpu_us(), 0
@@ -89,6 +124,12 @@ class Server:
 
     def cpu_us(self) -> int:
         return int(self.run(self.program, "stats")["cpu_us"])
+
+    def upkeep_seconds(self) -> float:
+        """The server's CPU time outside the threads that answer requests, which never end."""
+        process = self.process.pid
+        threads = Path(f"/proc/{process}/task").iterdir()
+        return cpu_of(process) - sum(map(answering_seconds, threads))
 
     def metric(self, name: str) -> float:
         """Returns 0 if the program has none of that name."""
