@@ -242,7 +242,7 @@ def test_the_command_imports_files(db: Database, proxy: Proxy, tmp_path: Path) -
     assert (report["rows"], report["already_there"]) == (2_000, 1_000)
     for mode, vectors in ("--upsert", -VECTORS), ("--update", VECTORS):
         np.save(file, vectors)
-        imported(proxy, mode, file)
+        imported(proxy, mode, "--first-id", 0, file)
         assert np.array_equal(db["rows"].get(range(3_000), columns="vector")["vector"], vectors)
     assert all(proxy.logged(method, 413) for method in ("Insert", "Upsert", "Update"))
 
