@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from files import JUDGED, PLAIN, Files
-from server import CPU, Report, Server
+from server import CPU, Report, Server, system_seconds
 from table import ASKED, Line, at_recall
 
 EFFORTS = [4, 7, 10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320]
@@ -24,6 +24,8 @@ class Account:
     index_as_asked: float
     index_as_found: float
     request: float
+    # What the operating system takes beyond its part of that request. Fewer answers share a wake-up.
+    system: float
     # All threads that answer no requests. At rest, most of their work is audits.
     upkeep: float
 
@@ -32,6 +34,7 @@ class Account:
             f"the index alone, at recall {ASKED}": self.index_as_asked,
             "the recall beyond that": self.index_as_found - self.index_as_asked,
             f"the request, as for {FEW_ROWS} rows": self.request,
+            "further system time": self.system,
             "audits and other upkeep": self.upkeep,
         }
         return named | {"the rest": self.server - sum(named.values()), "all": self.server}
@@ -71,10 +74,14 @@ class Accountant:
     def round(self, seconds: float) -> Account:
         server = self.server
         before = server.upkeep_seconds()
+        system = [system_seconds(server.process.pid)]
         report = server.search(PLAIN, seconds, "queries", "sealed")
         upkeep = (server.upkeep_seconds() - before) * 1e6 / (report["qps"] * seconds)
+        system.append(system_seconds(server.process.pid))
         words = ["bench", "load", "-c", "few", "--query", self.files.folder / "queries.npy"]
         few: Report = server.run(server.client, *words, "--seconds", seconds)
+        system.append(system_seconds(server.process.pid))
+        own_system, few_system = np.diff(system) * 1e6 / seconds / [report["qps"], few["qps"]]
         curve = self.index_curve(max(ASKED, report["recall"]))
         return Account(
             server=report[CPU],
@@ -82,6 +89,7 @@ class Accountant:
             index_as_asked=micros(curve, ASKED),
             index_as_found=micros(curve, report["recall"]),
             request=server.whole(PLAIN, few)[CPU],
+            system=float(own_system - few_system),
             upkeep=upkeep,
         )
 

@@ -23,8 +23,17 @@ QUIET_SECONDS = 35
 
 
 def cpu_of(process: int) -> float:
+    return stat_seconds(process, 11) + system_seconds(process)
+
+
+def system_seconds(process: int) -> float:
+    """The part of a process's CPU time that the operating system's kernel took."""
+    return stat_seconds(process, 12)
+
+
+def stat_seconds(process: int, field: int) -> float:
     fields = Path(f"/proc/{process}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    return int(fields[field]) / os.sysconf("SC_CLK_TCK")
 
 
 def answering_seconds(thread: Path) -> float:
