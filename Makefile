@@ -106,8 +106,8 @@ test-s3: deps ## Tests the store and a far collection against SeaweedFS (from co
 released-check: deps ## Compiles the programs of earlier releases against the client alone
 	cargo check -p vicinal-released --locked
 
-release-check: packages ## Counts the shipped program's instructions (needs valgrind), runs its demos and end-to-end tests
-	WHEEL=$$(echo dist/*.whl) benches/request.sh --check $(SHIPPED)
+release-check: packages build ## Counts a request's instructions (needs valgrind), runs the shipped program's demos and end-to-end tests
+	WHEEL=$$(echo dist/*.whl) benches/request.sh --check $(VICINAL)
 	$(SHIPPED) demo
 	$(SHIPPED) demo --cluster
 	$(SHIPPED) demo --tier

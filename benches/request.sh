@@ -5,7 +5,7 @@
 #   benches/request.sh PROGRAM...
 #   benches/request.sh --check PROGRAM
 #
-# --check only counts instructions, and fails 5 % above benches/budgets.json.
+# --check only counts instructions, and fails 5 % above benches/budgets.json. Those are for the profile `release`.
 # WHEEL names another wheel than that of `make bench-wheel`.
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")

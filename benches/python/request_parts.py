@@ -99,7 +99,7 @@ def print_parts(program: str) -> dict[str, Parts]:
 
 def main() -> None:
     parser = argparse.ArgumentParser()
-    parser.add_argument("program", type=os.path.abspath, help="the program of the packages")
+    parser.add_argument("program", type=os.path.abspath, help="the program of `make build`")
     found = print_parts(parser.parse_args().program)
     budgets: dict[str, Parts] = json.loads(BUDGETS.read_text())["instructions"]
     over = [
