@@ -104,8 +104,14 @@ pub(crate) async fn create(
         spec = spec.shards(shards);
     }
     spec = options.replication.into_iter().fold(spec, CollectionSpec::replication);
-    client.create(options.tiering.declare(spec)?).await?;
-    Ok(())
+    let name = spec.name().to_owned();
+    match client.create(options.tiering.declare(spec)?).await {
+        // The server's advice is to drop it, which would lose the other's rows.
+        Err(error) if error.code() == Code::AlreadyExists => Err(Failure::new(format!(
+            "another command has created collection `{name}` meanwhile, and this one has written nothing; run it again to import into that"
+        ))),
+        created => Ok(created.map(drop)?),
+    }
 }
 
 /// The declaration that an export carries, unless the flags ask for another collection.
