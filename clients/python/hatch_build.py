@@ -23,9 +23,10 @@ from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 _WORKSPACE = Path(__file__).resolve().parents[2]
 _IS_PORTABLE = os.environ.get("VICINAL_PORTABLE") == "1" or platform.system() != "Linux"
-_NEEDS = ["numpy>=1.24"]
-# Authorities for Windows and macOS, HTTP/1.1, base64 by SIMD for vectors, and the ids of chunks.
-_PORTABLE_NEEDS = ["certifi", "h11>=0.16", "pybase64>=1.4", "xxhash>=3.2"]
+# Arrays, the patterns of .gitignore, and front matter.
+_NEEDS = ["numpy>=1.24", "pathspec>=0.12", "pyyaml>=6"]
+# Authorities for Windows and macOS, HTTP/1.1, CommonMark, base64 by SIMD for vectors, the ids of chunks.
+_PORTABLE_NEEDS = ["certifi", "h11>=0.16", "markdown-it-py>=3", "pybase64>=1.4", "xxhash>=3.2"]
 
 
 class NeedsHook(MetadataHookInterface):

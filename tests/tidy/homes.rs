@@ -11,12 +11,14 @@ use crate::offence::Offence;
 /// Our crates, each with the heavy dependencies that only it may use. `prost-reflect` has two
 /// homes, since the server and the Python module are separate programs. `store` names `reqwest` only
 /// to choose its TLS. `forms` derives the schemas of its own types for `http`. `sources` judges
-/// certificates as psql does, which the server's `transport` must not.
+/// certificates as psql does, which the server's `transport` must not. `documents` reads the YAML of
+/// pages, which has nothing to do with settings.
 const HOMES: &[(&str, &[&str])] = &[
     ("access", &["argon2", "jsonwebtoken"]),
     ("bench", &["hdrhistogram"]),
     ("cluster", &["raft"]),
     ("config", &["serde-saphyr"]),
+    ("documents", &["htmd", "ignore", "pdf-extract", "serde-saphyr", "toml", "undoc"]),
     ("exec", &["hwlocality"]),
     ("files", &["arrow-ipc", "hdf5-pure", "parquet", "zip"]),
     ("filter", &["chrono", "regex-automata", "regex-syntax"]),

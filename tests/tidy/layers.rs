@@ -136,11 +136,12 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("client", &["api", "types", "balance", "multiplex"]),
     ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
+    ("documents", &["types"]),
     ("sources", &["types", "client", "files"]),
     ("terminal", &["types", "api", "forms", "filter", "config", "client", "files"]),
     ("commands", &["types", "api", "forms", "filter", "client", "files", "terminal", "import"]),
     ("admin", &["types", "storage", "filter", "access", "client", "terminal"]),
-    ("import", &["types", "text", "access", "client", "files", "sources", "terminal"]),
+    ("import", &["types", "text", "access", "client", "files", "documents", "sources", "terminal"]),
     (
         "bench",
         &[
@@ -152,8 +153,21 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "vicinal",
         &[
-            "types", "storage", "planner", "access", "config", "server", "client", "files",
-            "terminal", "commands", "admin", "import", "bench", "tune",
+            "types",
+            "storage",
+            "planner",
+            "access",
+            "config",
+            "server",
+            "client",
+            "files",
+            "documents",
+            "terminal",
+            "commands",
+            "admin",
+            "import",
+            "bench",
+            "tune",
         ],
     ),
     // Tests of several crates, in folders of tests/.

@@ -36,24 +36,37 @@ mod _native {
         vicinal_client::column_name(wanted)
     }
 
+    /// Python's `Cutting`.
+    #[derive(pyo3::FromPyObject)]
+    struct Cutting {
+        tokens: usize,
+        overlap: usize,
+        is_markdown: bool,
+        has_table_heads: bool,
+        has_pages: bool,
+    }
+
     /// The id, heading, text and start of each chunk. Without `count`, tokens are estimated.
     #[pyo3::pyfunction]
-    #[pyo3(signature = (name, text, sizes, is_markdown, count))]
+    #[pyo3(signature = (name, title, text, cutting, count))]
     fn chunks(
         name: &str,
+        title: &str,
         text: &str,
-        sizes: [usize; 2],
-        is_markdown: bool,
+        cutting: Cutting,
         count: Option<&pyo3::Bound<'_, pyo3::PyAny>>,
     ) -> pyo3::PyResult<Vec<(String, String, String, usize)>> {
         use pyo3::types::PyAnyMethods as _;
-        let mut chunker = vicinal_client::Chunker::new(sizes[0]);
-        (chunker.overlap, chunker.is_markdown) = (sizes[1], is_markdown);
+        let mut chunker = vicinal_client::Chunker::new(cutting.tokens);
+        chunker.overlap = cutting.overlap;
+        chunker.is_markdown = cutting.is_markdown;
+        chunker.has_table_heads = cutting.has_table_heads;
+        chunker.has_pages = cutting.has_pages;
         let count = |text: &str| match count {
             Some(count) => count.call1((text,))?.extract(),
             None => Ok(vicinal_client::estimated_tokens(text)),
         };
-        let chunks = chunker.cut(name, text, count)?.into_iter();
+        let chunks = chunker.cut_titled(name, title, text, count)?.into_iter();
         Ok(chunks.map(|chunk| (chunk.id, chunk.heading, chunk.text, chunk.start)).collect())
     }
 

@@ -13,7 +13,8 @@ import pytest
 from wheels import grpc_address
 
 import vicinal
-from vicinal import Collection, Database, Folder, InvalidArgument, _local
+from vicinal import Collection, Database, Folder, InvalidArgument
+from vicinal._program import program
 from vicinal.onnx import Model, Reranker
 
 NAME = "Xenova/all-MiniLM-L6-v2"
@@ -71,7 +72,7 @@ def test_a_second_import_writes_only_what_has_changed(db: Database, folder: Path
     dog.write_text(dog.read_text().replace("balls", "cats"))
     (folder / "pasta.TXT").unlink()
     assert db.collection("notes", embed=embed).import_folder(folder) == (0, 1, 0, 1, 2)
-    assert (embedded, len(notes)) == (["Dogs\n\nA puppy chases cats."], 2)
+    assert (embedded, len(notes)) == (["dog › Dogs\n\nA puppy chases cats."], 2)
     (folder / "old.txt").write_bytes("déjà".encode("cp1252"))
     with pytest.raises(InvalidArgument, match=r"old\.txt.*encoding"):
         notes.import_folder(folder)
@@ -86,7 +87,7 @@ Import = Callable[[Database, Folder], None]
 def imported_by_command(db: Database, folder: Folder) -> None:
     flags = ["--prefix", folder.prefix] if folder.prefix else []
     flags += ["--delete-most"] * folder.delete_most
-    line = [_local.program(), "import", "-c", "docs", str(folder.path), *flags]
+    line = [program(), "import", "-c", "docs", str(folder.path), *flags]
     line += ["--address", grpc_address(db)]
     done = subprocess.run(line, capture_output=True, text=True, check=False)
     if done.returncode:
@@ -133,7 +134,7 @@ def test_another_folder_of_the_same_name_deletes_most_rows_only_if_asked(
     db: Database, tmp_path: Path, imported: Import, first: Files, second: Files, is_refused: bool
 ) -> None:
     def rows(name: str, files: Files) -> list[tuple[str, str]]:
-        return [(f"{name}/{file}.md", it) for file, sections in files.items() for it in sections]
+        return [(f"{name}/{file}.md", f"On {it}.") for file in files for it in files[file]]
 
     docs = db.create("docs", Folder(filled(tmp_path / "api/docs", first)))
     other, beside = Folder(filled(tmp_path / "web/docs", second)), []
@@ -144,9 +145,9 @@ def test_another_folder_of_the_same_name_deletes_most_rows_only_if_asked(
             imported(db, other._replace(prefix="web/docs"))
         imported(db, other._replace(prefix="web-docs/"))
         beside = rows("web-docs", second)
-        assert rows_of(docs, "path", "heading") == sorted(rows("docs", first) + beside)
+        assert rows_of(docs, "path", "text") == sorted(rows("docs", first) + beside)
     imported(db, other._replace(delete_most=is_refused))
-    assert rows_of(docs, "path", "heading") == sorted(rows("docs", second) + beside)
+    assert rows_of(docs, "path", "text") == sorted(rows("docs", second) + beside)
 
 
 @BOTH
@@ -173,7 +174,7 @@ def test_the_command_makes_the_same_rows(db: Database, folder: Path) -> None:
     (folder / "long.md").write_text(LONG)
     db.create("notes", Folder(folder))
     command = [
-        _local.program(),
+        program(),
         "import",
         "-c",
         "notes",
@@ -197,14 +198,14 @@ def test_the_reranker_gives_the_scores_of_its_model_card(reranker: Path) -> None
 
 def test_the_application_of_the_manual(folder: Path, reranker: Path) -> None:
     page = (Path(__file__).parents[3] / "docs/documents.md").read_text()
-    program = re.findall(r"(?s)```python\n(.*?)```", page)[0]
-    assert len(program.splitlines()) <= 15
+    source = re.findall(r"(?s)```python\n(.*?)```", page)[0]
+    assert len(source.splitlines()) <= 15
 
     def ask() -> str:
         command = [
             sys.executable,
             "-c",
-            program.replace(cross_encoder.NAME, str(reranker)),
+            source.replace(cross_encoder.NAME, str(reranker)),
             "what do dogs eat?",
         ]
         return subprocess.check_output(command, text=True, cwd=folder.parent)

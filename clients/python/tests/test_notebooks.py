@@ -15,7 +15,7 @@ import pytest
 from wheels import grpc_address
 
 from vicinal import AlreadyExists, Collection, Database, InvalidArgument, Vector
-from vicinal._local import program
+from vicinal._program import program
 
 VECTORS = np.arange(60.0).reshape(3, 20) / 4
 FRAME = pd.DataFrame(

@@ -14,6 +14,7 @@ from wheels import compiled_only, portable_only
 
 import vicinal
 from vicinal import _wheel
+from vicinal._cutting import Cutting
 from vicinal._portable import chunker, names
 
 PACKAGE = Path(__file__).parents[1]
@@ -50,11 +51,13 @@ def test_texts_get_the_same_chunks() -> None:
     parts = ["\n", "\n", "\n\n", "\r\n", "\n# ", "\n### ", " #", "#", "\n```", "~~~~", "`", "---\n"]
     parts += ["\n==\n", "    ", "\t", " ", "\x1c", "\xa0", "\u2028", ". ", "!", "。", "12", "😀"]
     parts += ["word ", "Größe", "中文" * 9, "x" * 70, "some more words " * 5]
+    parts += ["\n- ", "\n> ", "\n\n| a | b |\n|-|-|\n| c | d |\n", f";base64,{'A' * 200})", "a\fb"]
     draw = random.Random(1)
     texts = ["".join(draw.choices(parts, k=draw.randrange(60))) for _ in range(600)]
     for text in [*texts, "é" * 9_000, (PACKAGE.parents[1] / "docs/python.md").read_text()]:
-        sizes = [draw.randrange(16, 80), draw.randrange(9)]
-        arguments = ("name", text, sizes, draw.random() < 0.9, draw.choice([None, len]))
+        flags = [draw.random() < 0.9 for _ in range(3)]
+        cutting = Cutting(draw.randrange(16, 80), draw.randrange(9), *flags)
+        arguments = ("name", draw.choice(["", "Word"]), text, cutting, draw.choice([None, len]))
         assert chunker.chunks(*arguments) == _wheel.chunks(*arguments), arguments
 
 
@@ -81,7 +84,7 @@ def test_the_portable_wheel_has_nothing_compiled() -> None:
     assert wheel.version == vicinal.__version__
     assert not [file for file in wheel.files or () if file.read_binary().startswith(b"\x7fELF")]
     needs = {need.split(">")[0] for need in wheel.requires or () if "extra" not in need}
-    assert needs == {"numpy", "h11", "pybase64", "certifi", "xxhash"}
+    assert needs == {"certifi", "h11", "markdown-it-py", "numpy", "pathspec", "pybase64", "pyyaml", "xxhash"}
 
 
 @portable_only("the compiled one has a server")

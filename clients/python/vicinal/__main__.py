@@ -3,7 +3,7 @@
 import os
 import sys
 
-from ._local import program
+from ._program import program
 from .errors import Unavailable
 
 if __name__ == "__main__":

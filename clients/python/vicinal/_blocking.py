@@ -149,7 +149,7 @@ class Database(DatabaseHandle):
 
         data, ids, progress: rows to insert, as in `Collection.insert`. They show the columns that
             are not declared. Without ids, they are numbered from 0. A `Folder` is imported as by
-            `Collection.import_folder`, into the columns path, folder, heading, text and start.
+            `Collection.import_folder`, into columns such as path, heading, text and page.
         metric: the metric of the vectors in `data`, by default "l2", and with `embed` "cosine".
         embed: what turns texts into vectors, for writes and searches: a function from a list of
             texts to their vectors, the name or folder of an ONNX model, an object like those of

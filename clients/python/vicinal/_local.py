@@ -14,6 +14,7 @@ from typing import BinaryIO, Self, Unpack
 from ._blocking import Database
 from ._build import IS_PORTABLE
 from ._channel import Channel
+from ._program import program
 from ._settings import resolve
 from .errors import InvalidArgument, Unavailable
 from .types import ConnectOptions, FilePath
@@ -27,12 +28,6 @@ _SETTINGS: dict[str, object] = {
 }
 _POLL_S = 0.01
 _ADDRESS = rb" serves \S+ \(gRPC\) and (\S+) " if IS_PORTABLE else rb" serves (\S+) "
-_NO_SERVER = (
-    "this wheel has only the client. Run `vicinal serve` in a container, under WSL or on a Linux "
-    "machine, as docs/installing.md describes, and connect to its HTTP port: "
-    'vicinal.connect("127.0.0.1:7879"). On Linux and macOS, `vicinal.local()` can start a program '
-    "`vicinal` that is on the PATH or named in VICINAL_PROGRAM"
-)
 
 
 class _Server:
@@ -219,30 +214,6 @@ def local(
         chosen["storage.directory"] = os.path.realpath(os.path.expanduser(directory))
     address = _servers.share(chosen)
     return LocalDatabase(Channel(connection._replace(address=address)), address)
-
-
-def program() -> str:
-    """Finds the program that was installed with this package, even if it is not on the PATH."""
-    import shutil
-    from importlib import metadata
-
-    if sys.platform == "win32":
-        raise Unavailable(_NO_SERVER)
-    if chosen := os.environ.get("VICINAL_PROGRAM"):
-        candidates = [chosen]
-    else:
-        site = os.path.dirname(os.path.dirname(__file__))
-        installs = metadata.distributions(name="vicinal", path=[site])
-        files = [file for install in installs for file in install.files or ()]
-        recorded = [str(file.locate()) for file in files if file.name == "vicinal"]
-        # `pip install --target` puts it beside the package, and records another place.
-        candidates = [os.path.join(site, "bin", "vicinal"), *recorded, "vicinal"]
-    for candidate in candidates:
-        if found := shutil.which(candidate):
-            return os.path.realpath(found)
-    if IS_PORTABLE and not chosen:
-        raise Unavailable(_NO_SERVER)
-    raise Unavailable(f"cannot find the program `{candidates[-1]}`; name it in VICINAL_PROGRAM")
 
 
 def _environment(settings: Mapping[str, object]) -> dict[str, str]:

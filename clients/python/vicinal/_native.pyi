@@ -1,6 +1,8 @@
 from collections.abc import Callable
 from typing import Any, Generic, Self, TypeVar, final
 
+from ._cutting import Cutting
+
 __all__ = [
     "VERSION",
     "Bell",
@@ -48,7 +50,7 @@ class Stream:
     def next(self) -> Call[dict[str, Any] | None]: ...
 
 def chunks(
-    name: str, text: str, sizes: list[int], is_markdown: bool, count: Callable[[str], int] | None
+    name: str, title: str, text: str, cutting: Cutting, count: Callable[[str], int] | None
 ) -> list[tuple[str, str, str, int]]: ...
 def column_name(wanted: str) -> str: ...
 def connect(settings: object, keys: KeyLine | None = None) -> Call[Connection]: ...

@@ -1,7 +1,9 @@
 //! Cuts a document into chunks that fit a model: at headings, and then at paragraphs, lines and sentences.
 
-mod sections;
+mod markdown;
+mod outline;
 
+use outline::{Outline, Stretch};
 use std::collections::HashMap;
 use std::ops::Range;
 
@@ -16,8 +18,12 @@ pub struct Chunker {
     pub tokens: usize,
     /// The most tokens that a chunk repeats of the one before, if they share a paragraph.
     pub overlap: usize,
-    /// Whether the text has the headings and code fences of Markdown.
+    /// Whether the text is Markdown. Pictures that are written into it in base64 are then left out.
     pub is_markdown: bool,
+    /// Whether a long table of Markdown is cut by itself, with the names of its columns in the heading.
+    pub has_table_heads: bool,
+    /// Whether a form feed ends a page, which no chunk crosses. Markdown has no pages.
+    pub has_pages: bool,
 }
 
 /// A part of a document.
@@ -67,7 +73,13 @@ impl Chunker {
 
     /// Chunks of Markdown with so many tokens, of which an eighth may be repeated.
     pub fn new(tokens: usize) -> Self {
-        Self { tokens, overlap: tokens / 8, is_markdown: true }
+        Self {
+            tokens,
+            overlap: tokens / 8,
+            is_markdown: true,
+            has_table_heads: true,
+            has_pages: false,
+        }
     }
 
     /// Cuts the document of some name. `count` gives the tokens of a text, such as [`estimated_tokens`].
@@ -78,17 +90,28 @@ impl Chunker {
         self,
         name: &str,
         text: &str,
+        count: impl FnMut(&str) -> Result<usize, E>,
+    ) -> Result<Vec<Chunk>, E> {
+        self.cut_titled(name, "", text, count)
+    }
+
+    /// Like [`cut`](Self::cut), with a title that leads every heading.
+    ///
+    /// # Errors
+    /// Those of `count`.
+    pub fn cut_titled<E>(
+        self,
+        name: &str,
+        title: &str,
+        text: &str,
         mut count: impl FnMut(&str) -> Result<usize, E>,
     ) -> Result<Vec<Chunk>, E> {
         let fixed = count("")?;
         let count = &mut |text: &str| Ok(count(text)?.saturating_sub(fixed));
         let tokens = self.tokens.saturating_sub(fixed);
         let (mut chunks, mut seen, mut place) = (Vec::new(), HashMap::<u128, u32>::new(), (0, 0));
-        for (mut heading, bytes) in sections::of(text, self.is_markdown) {
-            // The innermost heading says most.
-            while !heading.is_empty() && count(&heading)? > tokens / 2 {
-                heading.drain(..heading.ceil_char_boundary(heading.len().div_ceil(4)));
-            }
+        let stretches = Outline::new(text, title, tokens / 2, count).stretches(self)?;
+        for Stretch { heading, bytes } in stretches {
             let lead = if heading.is_empty() { String::new() } else { format!("{heading}\n\n") };
             let room = tokens.saturating_sub(count(&lead)?).max(1);
             let mut section = Section { text, count, room, pieces: Vec::new() };

@@ -37,7 +37,7 @@ mod reader;
 mod repeats;
 mod xlsx_writer;
 
-pub use documents::{Document, Folder, read_text};
+pub use documents::{decode_text, decode_web_page, is_table, read_document};
 pub use error::{BadRow, FileError, Place};
 pub use formats::{DOCUMENT_COLON, Declared, Field, Header, Opener, Table, VectorForm};
 pub use input::text::TextRow;

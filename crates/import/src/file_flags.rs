@@ -31,7 +31,7 @@ pub(crate) struct FileArgs {
 
     /// The format of the files, named like their usual ending.
     #[arg(long, help_heading = DETECTED)]
-    format: Option<Format>,
+    pub(crate) format: Option<Format>,
 
     /// The encoding of text that is neither UTF-8 nor UTF-16, such as windows-1252.
     #[arg(long, value_name = "NAME", help_heading = DETECTED)]

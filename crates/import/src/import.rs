@@ -158,7 +158,7 @@ pub struct Args {
 
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
-    if let Some(folders) = args.documents.folders(&args.files)? {
+    if let Some(inputs) = args.documents.inputs(&args.files, &args.target)? {
         let spec = CollectionSpec::new(&args.target.collection).shards(args.shards.unwrap_or(1));
         let spec = args.replication.into_iter().fold(spec, CollectionSpec::replication);
         let (skips_bad, waits_indexed) = (args.skip_bad, args.wait_indexed);
@@ -170,9 +170,12 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             skips_bad,
             waits_indexed,
         };
-        return documents::run(&folders, &args.target, &options, args.json.into());
+        return documents::run(inputs, &args.target, &options, args.json.into());
     }
+    import_rows(args)
+}
 
+fn import_rows(args: &Args) -> Result<(), Failure> {
     let mut options = options_of(args)?;
     if let Some(url) = args.files.url().filter(|_| args.files.files.len() == 1) {
         let (address, table) = (address(url, &args.source)?, args.table.as_deref());
@@ -190,13 +193,15 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             "--table needs postgres://USER@HOST/DATABASE in the place of a file",
         ));
     }
-    let source = args.files.open()?;
+    let advise = |failure| documents::with_advice(failure, &args.files.files);
+    let source = args.files.open().map_err(advise)?;
     block_on(async {
         let client = args.target.connection.connect_for_load().await?;
         if args.append {
             options.numbering = Some(row_rule::appending(&client, &args.target).await?);
         }
-        let loaded = load::load_undoably(&client, &args.target, source, &options).await?;
+        let loaded = load::load_undoably(&client, &args.target, source, &options).await;
+        let loaded = loaded.map_err(advise)?;
         print(&loaded, client.session_positions().as_deref().map(session_text), args)
     })
 }

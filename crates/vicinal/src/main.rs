@@ -9,12 +9,20 @@ mod cli;
 mod commands;
 
 use std::process::ExitCode;
+use vicinal_documents::{CONVERT_COMMAND, convert_as_child};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
 fn main() -> ExitCode {
     vicinal_types::declare_release(env!("CARGO_PKG_VERSION"));
-    match cli::Cli::from_arguments().run() {
+    let mut arguments = std::env::args_os().skip(1);
+    // An import calls this for each file that it converts. People never do.
+    let outcome = if arguments.next().is_some_and(|first| first == CONVERT_COMMAND) {
+        convert_as_child(arguments).map_err(Failure::new)
+    } else {
+        cli::Cli::from_arguments().run()
+    };
+    match outcome {
         Ok(()) | Err(Failure::OutputClosed) => ExitCode::SUCCESS,
         Err(failure) => {
             output::note(format_args!("error: {failure}"));

@@ -44,9 +44,12 @@ async def create(
             _check_columns(name, wanted, found.vectors, ("metric",) if metric else ())
 
     if isinstance(data, Folder):
-        declared, embedding = folders.declaration(data, declared), folders.embedding(embedding)
+        whole = folders.declaration(data, declared, is_full=True)
+        # A collection that exists may be a basic one.
+        declared = folders.declaration(data, declared, is_full=False)
+        embedding = folders.embedding(embedding)
         remote.embedder = remote.embedder and remote.embedder.or_from(embedding.sources)
-        await declare(declared, ())
+        await declare(whole, ())
         await folders.import_folder(collection, data, progress=progress)
         return None
     if data is None:

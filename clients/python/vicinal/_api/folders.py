@@ -1,38 +1,50 @@
-"""Keeps a collection in step with a folder. Its rows are those of `vicinal import`."""
+"""Keeps a collection in step with a folder. Its rows are those of `vicinal import`.
 
+A full collection has the further columns. Only then do titles lead the headings, and only then are
+files converted. So a basic one, as version 0.35.0 made it, keeps its chunks and their vectors.
+"""
+
+import contextlib
 import copy
 from collections import Counter
 from typing import Any
 
 from .._channel import AsyncChannel
+from .._data.conversion import Unread
 from .._data.declaration import Declaration, TextIndex
-from .._data.documents import Chunk, Folder, chunks_of, files_of
+from .._data.documents import Folder
 from .._data.embedder import called
+from .._data.listing import Document, Listing, Reason
 from .._data.losses import Losses
-from .._data.tables import Source
-from .._data.values import filter_message
+from .._data.reading import Contents, Reader, StoredFile
 from .._progress import Meter
-from ..errors import Error, InvalidArgument, is_too_large
+from .._warning import warn
+from ..errors import AlreadyExists, InvalidArgument
 from ..types import FilePath, Imported, Progress
+from .catalogue import add_column
 from .embedded_columns import Embedding
-from .handles import CollectionHandle, Remote, remote_of
-from .loading import Load
+from .folder_rows import Change, stored_files, write_files
+from .handles import CollectionHandle, remote_of
 from .parts import Parts
-from .reading import scroll
-from .replacing import write
 
 _SOURCES = ["heading", "text"]
 # Small files share a write up to so many chunks.
 _BATCH_CHUNKS = 128
+# An upgrade adds them in this order. Without the first, one of the others is the user's own.
+_FURTHER: dict[str, Any] = {
+    "file_digest": str | None,
+    "front_matter": dict[str, Any] | None,
+    "page": int | None,
+}
 
-# The start of each chunk of a file, by its id.
-_Places = dict[str, int]
 
-
-def declaration(folder: Folder, declared: Declaration) -> Declaration:
+def declaration(folder: Folder, declared: Declaration, *, is_full: bool) -> Declaration:
+    """A user who declares a column with a further one's name gets a basic collection."""
+    own = declared.get("columns", {})
     columns = dict.fromkeys(("path", "folder", "heading", "text"), str) | {"start": int}
+    further = reversed(_FURTHER.items()) if is_full and _FURTHER.keys().isdisjoint(own) else ()
     whole = declared.copy()
-    whole["id"], whole["columns"] = str, {**columns, **declared.get("columns", {})}
+    whole["id"], whole["columns"] = str, {**columns, **dict(further), **own}
     whole.setdefault("texts", TextIndex({"heading": 2, "text": 1}, language=folder.language))
     return whole
 
@@ -48,69 +60,117 @@ async def import_folder(
 
     The collection has the columns that `create` declares for a `Folder`. Unchanged chunks keep the
     values of further columns. It refuses to delete most of a folder's rows without `delete_most`.
+    An HTML, PDF or Word file that cannot be read keeps its rows, and a warning names it. The logger
+    `vicinal` says which files were left out.
     """
-    folder, remote = (
-        folder if isinstance(folder, Folder) else Folder(folder),
-        copy.copy(remote_of(self)),
-    )
-    remote.embedder = remote.embedder and remote.embedder.or_from(_SOURCES)
-    model, suspends = (
-        remote.embedder.model if remote.embedder else None,
-        isinstance(remote.channel, AsyncChannel),
-    )
-    files, stored = files_of(folder), await _stored(self, folder)
-    counts, batch, parts = Counter[str](), dict[str, list[Chunk]](), Parts()
-
-    def read(name: str) -> list[Chunk]:
-        return chunks_of(folder, name, files[name], model)
-
-    async def cut(name: str) -> list[Chunk]:
-        chunks: list[Chunk] = await called(read, name, suspends=suspends) if name in files else []
-        return chunks
-
-    with Meter(progress, self.name, "files") as meter:
-        unchanged, emptied, rewritten = set[str](), list[str](), list[int]()
-        for name in filter(stored.__contains__, files):
-            meter.show(len(unchanged), len(files))
-            places = _places(await cut(name))
-            if places == stored[name]:
-                unchanged.add(name)
-            elif not places:
-                emptied.append(name)
-            elif places.keys().isdisjoint(stored[name]):
-                rewritten.append(len(stored[name]))
-        gone = sorted(stored.keys() - files.keys())
-        losses = Losses(
-            stored=[len(places) for places in stored.values()],
-            gone=[len(stored[name]) for name in gone + emptied],
-            rewritten=rewritten,
-            new_files=len(files.keys() - stored.keys()),
+    folder = folder if isinstance(folder, Folder) else Folder(folder)
+    names = (await remote_of(self).fresh_schema()).scalars.keys()
+    is_full = _FURTHER.keys() <= names
+    if folder.upgrade and "file_digest" not in names and not names.isdisjoint(_FURTHER):
+        raise InvalidArgument(
+            f"collection `{self.name}` has a column `front_matter` or `page` of your own, "
+            "which `upgrade` would overwrite"
         )
-        _check(losses, folder, self.name)
-        counts["unchanged"] = len(unchanged)
-        others = [name for name in files if name not in unchanged]
-        for done, name in enumerate([*others, *gone], len(unchanged)):
-            meter.show(min(done, len(files)), len(files))
-            chunks = await cut(name)
-            if stored.get(name, {}) == _places(chunks):
+    stored = await stored_files(self, folder.name, is_full=is_full)
+    job = _Import(self, folder, stored, is_full=is_full or folder.upgrade)
+    with Meter(progress, self.name, "files") as meter:
+        _check(await job.survey(meter), folder, self.name)
+        _log(job.listing)
+        for name, column in _FURTHER.items() if folder.upgrade and not is_full else ():
+            # An upgrade was interrupted, or runs beside this one.
+            with contextlib.suppress(AlreadyExists):
+                await add_column(self, name, column)
+        return await job.write(meter)
+
+
+class _Import:
+    def __init__(
+        self, docs: CollectionHandle, folder: Folder, stored: dict[str, StoredFile], *, is_full: bool
+    ) -> None:
+        self._remote = remote = copy.copy(remote_of(docs))
+        remote.embedder = remote.embedder and remote.embedder.or_from(_SOURCES)
+        self._reader = Reader(folder, remote.embedder.model if remote.embedder else None, is_full)
+        self._stored = stored
+        self.listing = Listing(folder, stored.keys(), converts=is_full)
+        self._gone = sorted(stored.keys() - self.listing.documents.keys())
+        # The files that need no write.
+        self._settled: dict[str, Unread | None] = {}
+
+    async def survey(self, meter: Meter) -> Losses:
+        documents, stored = self.listing.documents, self._stored
+        losses = Losses(
+            stored=[len(file.places) for file in stored.values()],
+            gone=[len(stored[name].places) for name in self._gone],
+            rewritten=[],
+            new_files=len(documents.keys() - stored.keys()),
+        )
+        for name in filter(stored.__contains__, documents):
+            meter.show(len(self._settled), len(documents))
+            now = await self._read(self._reader, documents[name])
+            if not isinstance(now, Contents):
+                self._settled[name] = now
+            elif not now.chunks:
+                losses.gone.append(len(stored[name].places))
+            elif not (now.keeps_any_of(stored[name]) or await self._only_gains_title(name)):
+                losses.rewritten.append(len(stored[name].places))
+        return losses
+
+    async def write(self, meter: Meter) -> Imported:
+        documents, counts = self.listing.documents, Counter[str]()
+        batch, parts = list[Change](), Parts()
+        await self._remote.fresh_schema()
+        # Those that the meter has counted come first.
+        others = [name for name in documents if name not in self._settled]
+        for done, name in enumerate([*self._settled, *others, *self._gone]):
+            meter.show(min(max(done, len(self._settled)), len(documents)), len(documents))
+            now = await self._now(name)
+            if now is None:
                 counts["unchanged"] += 1
-                continue
-            counts[
-                "deleted" if name not in files else "changed" if name in stored else "added"
-            ] += 1
-            counts["chunks"] += len(chunks)
-            batch[name] = chunks
-            if sum(len(it) or 1 for it in batch.values()) >= _BATCH_CHUNKS:
-                await _replace_in_parts(remote, batch, stored, parts)
-                batch = {}
+            elif isinstance(now, Unread):
+                warn(f"skipped `{documents[name].path}`: {now}")
+            else:
+                places = self._stored.get(name, StoredFile()).places
+                counts["deleted" if name not in documents else "changed" if places else "added"] += 1
+                counts["chunks"] += len(now.chunks)
+                batch.append(Change(name, now, places))
+            if sum(len(it.now.chunks) or 1 for it in batch) >= _BATCH_CHUNKS:
+                await write_files(self._remote, batch, parts)
+                batch = []
         if batch:
-            await _replace_in_parts(remote, batch, stored, parts)
-        meter.show(len(files), len(files))
-    return Imported(*(counts[name] for name in Imported._fields))
+            await write_files(self._remote, batch, parts)
+        meter.show(len(documents), len(documents))
+        return Imported(*(counts[name] for name in Imported._fields))
+
+    async def _now(self, name: str) -> Contents | Unread | None:
+        if name in self._settled:
+            return self._settled[name]
+        document = self.listing.documents.get(name)
+        return await self._read(self._reader, document) if document else Contents()
+
+    async def _only_gains_title(self, name: str) -> bool:
+        """Whether a file's rows are from before an upgrade, and some of its text is the same."""
+        if not self._reader.is_full or None not in self._stored[name].digests:
+            return False
+        basic = await self._read(self._reader._replace(is_full=False), self.listing.documents[name])
+        return not isinstance(basic, Contents) or basic.keeps_any_of(self._stored[name])
+
+    async def _read(self, reader: Reader, document: Document) -> Contents | Unread | None:
+        def read(stored: StoredFile) -> Contents | Unread | None:
+            return reader.read(document, stored)
+
+        stored = self._stored.get(document.name, StoredFile())
+        suspends = isinstance(self._remote.channel, AsyncChannel)
+        now: Contents | Unread | None = await called(read, stored, suspends=suspends)
+        return now
 
 
-def _places(chunks: list[Chunk]) -> _Places:
-    return {chunk.id: chunk.start for chunk in chunks}
+def _log(listing: Listing) -> None:
+    import logging
+
+    for reason in listing.left_out:
+        is_expected = reason in (Reason.EXCLUDED, Reason.HIDDEN, Reason.OTHER_KIND)
+        level = logging.INFO if is_expected else logging.WARNING
+        logging.getLogger("vicinal").log(level, listing.note(reason))
 
 
 def _check(losses: Losses, folder: Folder, collection: str) -> None:
@@ -122,50 +182,3 @@ def _check(losses: Losses, folder: Folder, collection: str) -> None:
             "them beside another folder's rows, give that a name of its own with "
             'Folder(path, prefix="NAME"); to delete them, pass Folder(path, delete_most=True)'
         )
-
-
-async def _stored(self: CollectionHandle, folder: Folder) -> dict[str, _Places]:
-    found: dict[str, _Places] = {}
-    # `0` follows the slash.
-    ends = {"first": f"{folder.name}/", "end": f"{folder.name}0"}
-    async for rows in scroll(
-        self, "path > {first} and path < {end}", parameters=ends, columns=["path", "start"]
-    ):
-        for row in rows:
-            found.setdefault(row["path"], {})[row["id"]] = row["start"]
-    return found
-
-
-async def _replace_in_parts(
-    remote: Remote, files: dict[str, list[Chunk]], stored: dict[str, _Places], parts: Parts
-) -> None:
-    """A file is never split, so that no reader sees two versions of it."""
-
-    async def send(paths: list[str]) -> None:
-        try:
-            await _replace(remote, {path: files[path] for path in paths}, stored)
-        except Error as error:
-            if len(paths) == 1 and is_too_large(error):
-                error.args = (f"the file `{paths[0]}` alone is too large: {error}",)
-            raise
-
-    await parts.send(list(files), [len(it) or 1 for it in files.values()], send)
-
-
-async def _replace(
-    remote: Remote, files: dict[str, list[Chunk]], stored: dict[str, _Places]
-) -> None:
-    """Chunks that stay are not written again, because that would reset the user's own columns."""
-    new, kept = list[dict[str, Any]](), list[dict[str, Any]]()
-    for path, chunks in files.items():
-        for chunk in chunks:
-            row = {"path": path, "folder": path.rpartition("/")[0], **chunk._asdict()}
-            (kept if chunk.id in stored.get(path, {}) else new).append(row)
-    parameters = {"paths": list(files), "kept": [row["id"] for row in kept]}
-    filter = filter_message("path in {paths} and id not in {kept}", parameters)
-    await write(remote, filter, Source(new, None), None)
-    # After an interruption here, the next import sees the starts that are wrong.
-    if moved := [row for row in kept if row["start"] != stored[row["path"]][row["id"]]]:
-        names = {"id", "start", (await remote.schema()).shard_key}
-        starts = [{name: it for name, it in row.items() if name in names} for row in moved]
-        await Load(remote, "Rows/Update", {}, Source(starts, None), None).run(False)

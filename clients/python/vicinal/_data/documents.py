@@ -1,20 +1,19 @@
-"""Long texts as chunks, and the files of a folder."""
+"""Long texts as chunks, and the settings of a folder."""
 
 from __future__ import annotations
 
-import codecs
 import os
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from .._wheel import chunks as cut
-from ..errors import InvalidArgument, NotFound
+from .._cutting import Cutting
+from .._wheel import chunks as cut_by_wheel
+from ..errors import InvalidArgument
 from ..onnx import Model
 from ..types import FilePath
 from .words import query_text
 
-_MARKDOWN = (".md", ".markdown", ".mdx")
-_PLAIN = (".txt", ".text", ".rst")
-_TOKENS_DEFAULT = 256
+TOKENS_DEFAULT = 256
 _TOKENS_MIN = 16
 
 
@@ -35,6 +34,7 @@ def chunks(
     model: Model | None = None,
     *,
     name: str = "",
+    title: str = "",
     tokens: int | None = None,
     overlap: int | None = None,
     markdown: bool = True,
@@ -43,12 +43,18 @@ def chunks(
 
     model: whose tokens count. Without one, they are estimated from the letters.
     name: that of the document. It sets the ids apart from those of other documents.
+    title: it leads every heading.
     tokens: the most in a chunk. By default 256, or the model's limit if that is less.
     overlap: the most tokens that a chunk repeats of the one before, by default an eighth.
-    markdown: whether lines can be headings.
+    markdown: whether it has the headings, tables and pictures of Markdown.
     """
+    cutting = cutting_for(model, tokens, overlap)._replace(is_markdown=bool(markdown))
+    return cut(name, title, text, cutting, model)
+
+
+def cutting_for(model: Model | None, tokens: int | None, overlap: int | None) -> Cutting:
     if tokens is None:
-        tokens = min(_TOKENS_DEFAULT, model.tokens_max) if model else _TOKENS_DEFAULT
+        tokens = min(TOKENS_DEFAULT, model.tokens_max) if model else TOKENS_DEFAULT
     overlap = tokens // 8 if overlap is None else overlap
     # A model adds its marks and its prefix to every text.
     room = tokens - (model.count_tokens("") if model else 0)
@@ -56,16 +62,22 @@ def chunks(
         raise InvalidArgument(
             f"a chunk has room for at least {_TOKENS_MIN} tokens, and an overlap of at most half"
         )
+    return Cutting(room, overlap)
+
+
+def cut(name: str, title: str, text: str, cutting: Cutting, model: Model | None) -> list[Chunk]:
+    fixed = model.count_tokens("") if model else 0
 
     def count(part: str) -> int:
-        return max(0, model.count_tokens(part) - tokens + room) if model else 0
+        return max(0, model.count_tokens(part) - fixed) if model else 0
 
-    found = cut(name, query_text(text), [room, overlap], markdown, count if model else None)
+    counter = count if model else None
+    found = cut_by_wheel(name, query_text(title), query_text(text), cutting, counter)
     return [Chunk(*chunk) for chunk in found]
 
 
 class Folder(NamedTuple):
-    """The Markdown and text files in a folder and below it. Hidden ones are left out."""
+    """The Markdown, text, HTML, PDF and Word files in a folder and below it, but no hidden ones."""
 
     path: FilePath
     language: str | None = None
@@ -78,6 +90,14 @@ class Folder(NamedTuple):
     """The `name` to use instead of the folder's own. It has no slash."""
     delete_most: bool = False
     """Whether an import may delete most of the rows that this name has in the collection."""
+    exclude: str | Sequence[str] = ()
+    """Patterns as in `.gitignore`. What they name is left out, and loses its rows."""
+    gitignore: bool = True
+    """Whether files that a `.gitignore` names are left out, unless they have rows."""
+    read_seconds: int = 60
+    """An HTML, PDF or Word file that takes more CPU time is skipped."""
+    upgrade: bool = False
+    """Whether an earlier release's collection gets titles and all kinds of files. It is embedded again."""
 
     @property
     def name(self) -> str:
@@ -89,51 +109,3 @@ class Folder(NamedTuple):
         if not name or "/" in name:
             raise InvalidArgument('give one name without a slash, such as prefix="web-docs"')
         return name
-
-
-def files_of(folder: Folder) -> dict[str, str]:
-    """The paths of the files by the names that their rows have."""
-
-    def fail(error: OSError) -> None:
-        # Its documents would seem gone.
-        raise NotFound(f"cannot list the folder `{error.filename}`: {error.strerror}")
-
-    top, found = os.path.expanduser(folder.path), dict[str, str]()
-    for parent, below, names in os.walk(top, onerror=fail):
-        below[:] = [name for name in below if not name.startswith(".")]
-        for name in names:
-            path = os.path.join(parent, name)
-            if (
-                name.lower().endswith(_MARKDOWN + _PLAIN)
-                and name[0] != "."
-                and os.path.isfile(path)
-            ):
-                parts = [folder.name, *os.path.relpath(path, top).split(os.sep)]
-                found[os.fsencode("/".join(parts)).decode(errors="replace")] = path
-    if not found:
-        raise InvalidArgument(f"`{top}` has no Markdown or text files, so nothing was changed")
-    return dict(sorted(found.items()))
-
-
-def chunks_of(folder: Folder, name: str, path: str, model: Model | None) -> list[Chunk]:
-    with open(path, "rb") as file:
-        text = _decoded(file.read(), path, folder.encoding)
-    text, is_markdown = (
-        text.replace("\r\n", "\n").replace("\r", "\n"),
-        name.lower().endswith(_MARKDOWN),
-    )
-    return chunks(text, model, name=name, tokens=folder.tokens, markdown=is_markdown)
-
-
-def _decoded(data: bytes, path: str, encoding: str | None) -> str:
-    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    for name in filter(None, ["utf-16" if is_wide else "utf-8-sig", encoding]):
-        try:
-            if "\0" not in (text := data.decode(name)):
-                return text
-        except UnicodeDecodeError:
-            continue
-    raise InvalidArgument(
-        f"`{path}` is not in {encoding or 'UTF-8'}; save it as UTF-8, "
-        'or name its encoding, as in Folder(path, encoding="windows-1252")'
-    )

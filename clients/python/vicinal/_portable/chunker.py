@@ -9,11 +9,12 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-# White space by Unicode. Python's own has four control characters more.
-_SPACES = "\t\n\v\f\r \x85\xa0\u1680\u2028\u2029\u202f\u205f\u3000" + "".join(map(chr, range(0x2000, 0x200B)))
+from .._cutting import Cutting
+from .outline import SPACES, Outline
+
 _SIGNS = r"!-/:-@\[-`{-~"
-_RUN = f"[^{_SPACES}{_SIGNS}]+[{_SIGNS}]?|[{_SIGNS}]"
-_STOP = f"[.!?](?=[{_SPACES}])|[。！？؟।]"
+_RUN = f"[^{SPACES}{_SIGNS}]+[{_SIGNS}]?|[{_SIGNS}]"
+_STOP = f"[.!?](?=[{SPACES}])|[。！？؟।]"
 _LINES = r".*\n|.+"
 
 # What ends a piece of text. The better places for a cut are greater.
@@ -28,7 +29,7 @@ class _Piece(NamedTuple):
 
 
 def chunks(
-    name: str, text: str, sizes: list[int], is_markdown: bool, count: Callable[[str], int] | None
+    name: str, title: str, text: str, cutting: Cutting, count: Callable[[str], int] | None
 ) -> list[tuple[str, str, str, int]]:
     """The id, heading, text and start of each chunk. Without `count`, tokens are estimated."""
     import xxhash
@@ -39,16 +40,13 @@ def chunks(
     def count_own(part: str) -> int:
         return max(count_all(part) - fixed, 0)
 
-    tokens, seen = max(sizes[0] - fixed, 0), Counter[int]()
+    tokens, seen = max(cutting.tokens - fixed, 0), Counter[int]()
     found: list[tuple[str, str, str, int]] = []
-    for heading, first, last in _sections(text) if is_markdown else [("", 0, len(text))]:
-        while heading and count_own(heading) > tokens // 2:
-            data = heading.encode()
-            heading = data[(len(data) + 3) // 4 :].decode(errors="ignore")
+    for heading, first, last in Outline(text, title, tokens // 2, count_own).stretches(cutting):
         section = _Section(text, heading and f"{heading}\n\n", tokens, count_own)
         for piece in _sentences(text, first, last):
             section.add(piece)
-        for start, part in section.chunks(sizes[1]):
+        for start, part in section.chunks(cutting.overlap):
             hashed = xxhash.xxh3_128_intdigest(f"{name}\0{heading}\0{part}".encode())
             found.append((f"{(hashed + seen[hashed]) % 2**128:032x}", heading, part, start))
             seen[hashed] += 1
@@ -71,11 +69,11 @@ class _Section:
         half = text.removesuffix(data[len(data) // 2 :].decode(errors="ignore"))
         if tokens <= self._room or half in ("", text):
             return self._pieces.append(piece._replace(tokens=tokens))
-        space = max(0, *map(half.rfind, _SPACES))
+        space = max(0, *map(half.rfind, SPACES))
         is_near = len(half[:space].encode()) > len(half.encode()) // 2
         cut, end = (space, _WORD) if is_near else (len(half), _LETTER)
-        self.add(_Piece(piece.start, piece.start + len(text[:cut].rstrip(_SPACES)), end))
-        self.add(piece._replace(start=piece.stop - len(text[cut:].lstrip(_SPACES))))
+        self.add(_Piece(piece.start, piece.start + len(text[:cut].rstrip(SPACES)), end))
+        self.add(piece._replace(start=piece.stop - len(text[cut:].lstrip(SPACES))))
 
     def chunks(self, overlap: int) -> Iterator[tuple[int, str]]:
         pieces, first, new = self._pieces, 0, 0
@@ -107,49 +105,14 @@ def _sentences(text: str, start: int, stop: int) -> list[_Piece]:
     """The sentences and lines of a stretch, without the spaces around them."""
     pieces: list[_Piece] = []
     for line in re.compile(_LINES).finditer(text, start, stop):
-        if pieces and not line[0].strip(_SPACES):
+        if pieces and not line[0].strip(SPACES):
             pieces[-1] = pieces[-1]._replace(end=_PARAGRAPH)
         stops = [(start + it.end(), _SENTENCE) for it in re.finditer(_STOP, line[0])]
         for to, end in [*stops, (line.end(), _LINE)]:
-            if own := text[start:to].lstrip(_SPACES):
-                pieces.append(_Piece(to - len(own), to - len(own) + len(own.rstrip(_SPACES)), end))
+            if own := text[start:to].lstrip(SPACES):
+                pieces.append(_Piece(to - len(own), to - len(own) + len(own.rstrip(SPACES)), end))
             start = to
     return pieces
-
-
-def _sections(text: str) -> Iterator[tuple[str, int, int]]:
-    """Each stretch between two headings of Markdown, with the headings above it."""
-    above: dict[int, str] = {}
-    start, fence, is_after_blank = 0, "", True
-    # The line before, if a paragraph begins with it.
-    lone: tuple[str, int] | None = None
-    for line in _after_front_matter(list(re.finditer(_LINES, text))):
-        own, heading = line[0].strip(_SPACES), None
-        is_code = bool(fence) or line[0].startswith(("    ", "\t"))
-        rest = own.lstrip(own[:1])
-        signs = own.removesuffix(rest)
-        if signs.startswith(("```", "~~~")):
-            if not fence:
-                fence = "" if "`" in rest else signs
-            elif signs.startswith(fence) and not rest:
-                fence = ""
-        elif not is_code and signs[:1] == "#" and len(signs) <= 6 and rest[:1] in (" ", "\t"):
-            heading = len(signs), re.sub(" #+$", "", rest.strip(_SPACES)), line.start()
-        elif not is_code and lone and signs[:1] in ("=", "-") and not rest:
-            heading = 1 if signs[0] == "=" else 2, *lone
-        if heading:
-            level, title, first = heading
-            yield " › ".join(above.values()), start, first
-            above = {outer: it for outer, it in above.items() if outer < level} | {level: title}
-            start = line.end()
-        lone = (own, line.start()) if is_after_blank and own and not (heading or is_code) else None
-        is_after_blank = not own or bool(heading)
-    yield " › ".join(above.values()), start, len(text)
-
-
-def _after_front_matter(lines: list[re.Match[str]]) -> list[re.Match[str]]:
-    rules = [at for at, line in enumerate(lines) if line[0].rstrip(_SPACES) == "---"]
-    return lines[rules[1] + 1 :] if len(rules) > 1 and rules[0] == 0 else lines
 
 
 def _estimated_tokens(text: str) -> int:

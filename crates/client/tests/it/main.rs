@@ -1,5 +1,6 @@
 //! The client against a small server that misbehaves on demand.
 
+mod chunks;
 mod cluster;
 mod connections;
 mod frozen;

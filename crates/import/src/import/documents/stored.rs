@@ -2,40 +2,44 @@
 
 use std::collections::BTreeMap;
 
-use vicinal_client::{Chunk, Collection, Filter, RowId, Rows, Value};
+use vicinal_client::{Chunk, Collection, Filter, RowId, Rows, Scalars, Value};
 use vicinal_terminal::failure::Failure;
 
-/// The start of each chunk of a file, by its id.
-pub(super) type Places = BTreeMap<String, i64>;
+use super::contents::{Contents, Places, StoredFile, start_of};
 
 /// A collection of documents.
 pub(super) struct Store {
     pub(super) collection: Collection,
     /// Empty if it has none.
     pub(super) shard_key: String,
+    /// Whether it has the columns `page`, `front_matter` and `file_digest`.
+    pub(super) is_full: bool,
 }
 
 /// A file as it is now, and as the collection has it.
 pub(super) struct Change<'a> {
     pub(super) path: &'a str,
-    /// None are left of a file that is gone.
-    pub(super) chunks: Vec<Chunk>,
+    pub(super) now: Contents,
     pub(super) stored: Places,
 }
 
-pub(super) fn places_of(chunks: &[Chunk]) -> Places {
-    chunks.iter().map(|chunk| (chunk.id.clone(), start_of(chunk))).collect()
+/// A chunk with its file.
+struct Row<'a> {
+    file: &'a Change<'a>,
+    chunk: &'a Chunk,
+    page: Option<i64>,
 }
 
 impl Store {
     /// The chunks of the folder with this name, by file.
-    pub(super) async fn read(&self, folder: &str) -> Result<BTreeMap<String, Places>, Failure> {
+    pub(super) async fn read(&self, folder: &str) -> Result<BTreeMap<String, StoredFile>, Failure> {
         // `0` follows the slash.
         let filter = Filter::new("path > {first} and path < {end}")
             .parameter("first", format!("{folder}/"))
             .parameter("end", format!("{folder}0"));
-        let mut pages = self.collection.scroll().filter(filter).columns(["path", "start"]);
-        let mut all = BTreeMap::<_, Places>::new();
+        let columns = ["path", "start"].into_iter().chain(self.is_full.then_some("file_digest"));
+        let mut pages = self.collection.scroll().filter(filter).columns(columns);
+        let mut all = BTreeMap::<_, StoredFile>::new();
         while let Some(rows) = pages.next_page().await? {
             for row in 0..rows.len() {
                 let (RowId::Str(id), Some(path), Some(Value::Int(start))) =
@@ -46,7 +50,9 @@ impl Store {
                         self.collection.name()
                     )));
                 };
-                all.entry(path.to_owned()).or_default().insert(id, start);
+                let file = all.entry(path.to_owned()).or_default();
+                file.places.insert(id, start);
+                file.digests.insert(rows.text("file_digest", row).map(str::to_owned));
             }
         }
         Ok(all)
@@ -78,36 +84,39 @@ impl Store {
     /// Puts the new chunks of some files in the place of those that they have lost. The others are not
     /// written again, because that would reset the columns that a user has added.
     async fn replace(&self, files: &[Change<'_>]) -> vicinal_client::Result<()> {
-        let all = files.iter().flat_map(|of| of.chunks.iter().map(move |chunk| (of, chunk)));
+        let all = files.iter().flat_map(|file| {
+            let row = move |(at, chunk)| Row { file, chunk, page: file.now.pages.get(at).copied() };
+            file.now.chunks.iter().enumerate().map(row)
+        });
         let (kept, new): (Vec<_>, Vec<_>) =
-            all.partition(|(of, chunk)| of.stored.contains_key(&chunk.id));
-        let rows = Rows::new(Vec::from_iter(new.iter().map(|(_, chunk)| chunk.id.clone())))
-            .column("path", Vec::from_iter(new.iter().map(|(of, _)| of.path)))
-            .column("folder", Vec::from_iter(new.iter().map(|(of, _)| of.folder())))
-            .column("heading", Vec::from_iter(new.iter().map(|(_, chunk)| &*chunk.heading)))
-            .column("text", Vec::from_iter(new.iter().map(|(_, chunk)| &*chunk.text)))
-            .column("start", Vec::from_iter(new.iter().map(|(_, chunk)| start_of(chunk))));
+            all.partition(|row| row.file.stored.contains_key(&row.chunk.id));
+        let rows = self
+            .changing_columns(&new)
+            .column("path", Vec::from_iter(new.iter().map(|row| row.file.path)))
+            .column("folder", Vec::from_iter(new.iter().map(|row| row.file.folder())))
+            .column("heading", Vec::from_iter(new.iter().map(|row| &*row.chunk.heading)))
+            .column("text", Vec::from_iter(new.iter().map(|row| &*row.chunk.text)));
         let filter = Filter::new("path in {paths} and id not in {kept}")
             .parameter("paths", Vec::from_iter(files.iter().map(|of| of.path)))
-            .parameter("kept", Vec::from_iter(kept.iter().map(|(_, chunk)| &*chunk.id)));
+            .parameter("kept", Vec::from_iter(kept.iter().map(|row| &*row.chunk.id)));
         self.collection.replace(filter, rows).await?;
-        self.note_moves(&kept).await
+        self.update(kept).await
     }
 
-    /// Sets the starts that have changed. After an interruption, the next import sees those that have not.
-    async fn note_moves(&self, kept: &[(&Change<'_>, &Chunk)]) -> vicinal_client::Result<()> {
+    /// Sets what has changed about the chunks that stay. After an interruption, the next import sees what is left.
+    async fn update(&self, kept: Vec<Row<'_>>) -> vicinal_client::Result<()> {
         let mut by_tenant = BTreeMap::<_, Vec<_>>::new();
-        for (of, chunk) in kept.iter().filter(|(of, it)| of.stored[&it.id] != start_of(it)) {
+        let has_moved = |row: &Row<'_>| row.file.stored[&row.chunk.id] != start_of(row.chunk);
+        for row in kept.into_iter().filter(|row| self.is_full || has_moved(row)) {
             let tenant = match &*self.shard_key {
-                "path" => Some(of.path),
-                "folder" => Some(of.folder()),
+                "path" => Some(row.file.path),
+                "folder" => Some(row.file.folder()),
                 _ => None,
             };
-            by_tenant.entry(tenant).or_default().push(*chunk);
+            by_tenant.entry(tenant).or_default().push(row);
         }
-        for (tenant, moved) in by_tenant {
-            let rows = Rows::new(Vec::from_iter(moved.iter().map(|chunk| chunk.id.clone())))
-                .column("start", Vec::from_iter(moved.into_iter().map(start_of)));
+        for (tenant, rows) in by_tenant {
+            let rows = self.changing_columns(&rows);
             match tenant {
                 Some(key) => self.collection.tenant(key).update(rows).await?,
                 None => self.collection.update(rows).await?,
@@ -115,14 +124,26 @@ impl Store {
         }
         Ok(())
     }
+
+    /// The ids, with the columns that can change while an id stays.
+    fn changing_columns(&self, all: &[Row<'_>]) -> Rows {
+        let rows = Rows::new(Vec::from_iter(all.iter().map(|row| row.chunk.id.clone())))
+            .column("start", Vec::from_iter(all.iter().map(|row| start_of(row.chunk))));
+        if !self.is_full {
+            return rows;
+        }
+        let files = || all.iter().map(|row| &row.file.now);
+        rows.column("page", Vec::from_iter(all.iter().map(|row| row.page)))
+            .column(
+                "front_matter",
+                Scalars::json(files().map(|it| it.front_matter.clone()).collect()),
+            )
+            .column("file_digest", Vec::from_iter(files().map(|file| file.digest.clone())))
+    }
 }
 
 impl<'a> Change<'a> {
     fn folder(&self) -> &'a str {
         self.path.rsplit_once('/').unwrap_or_default().0
     }
-}
-
-fn start_of(chunk: &Chunk) -> i64 {
-    i64::try_from(chunk.start).expect("a file is shorter")
 }

@@ -33,10 +33,40 @@ fn a_second_import_of_a_folder_writes_only_what_has_changed() {
     let rows = desk.json("search -c notes --text they~fish --columns path,heading,text");
     assert_eq!(
         Vec::from_iter(rows.iter().map(|row| json!([row["path"], row["heading"], row["text"]]))),
-        [json!(["notes/a.md", "Dogs", "They howl."])]
+        [json!(["notes/a.md", "a › Dogs", "They howl."])]
     );
     desk.put("notes/c.txt", "\0\0\0")
         .refuses("import -c notes notes --documents --id x", "--documents");
+}
+
+#[test]
+fn prose_is_told_from_rows() {
+    let desk = Desk::new();
+    desk.put("prose/a.txt", "The rain, as ever, fell.\nIt was, alas, cold.\n");
+    assert_eq!(desk.json("import -c prose prose")[0]["added"], 1);
+    assert_eq!(desk.json("import -c prose prose")[0]["unchanged"], 1);
+    assert_eq!(desk.json("import -c stems --language english prose")[0]["added"], 1);
+    desk.refuses("import -c other prose/a.txt", "--documents takes a file as prose");
+
+    desk.put("words/a.txt", "cat 0.5 1.5\ndog 1.5 0.5\n").put("words/manual.pdf", "");
+    assert_eq!(desk.json("import -c words --metric l2 words")[0]["rows"], 2);
+
+    desk.put("site/a.md", "A.").put("site/b.md", "B.").put("site/package.json", r#"{"name": "x"}"#);
+    let counts = desk.json("import -c site --language english site").remove(0);
+    assert_eq!([&counts["added"], &counts["left_out"]["other_kinds"]], [2, 1]);
+
+    desk.put("mixed/a.md", "A.").put("mixed/b.md", "B.");
+    desk.put("mixed/rows.jsonl", r#"{"id": 1, "vector": [0.5, 1.5]}"#);
+    assert_eq!(desk.json("import -c mixed --metric l2 mixed")[0]["rows"], 1);
+}
+
+#[test]
+fn single_files_leave_the_rows_of_their_neighbours() {
+    let desk = Desk::new();
+    desk.put("notes/a.md", "A.").put("notes/b.md", "B.").put("notes/c.txt", "C.");
+    assert_eq!(desk.json("import -c notes notes/a.md")[0]["added"], 1);
+    assert_eq!(desk.json("import -c notes --documents notes/b.md notes/c.txt")[0]["added"], 2);
+    assert_eq!(desk.json("import -c notes notes")[0]["unchanged"], 3);
 }
 
 #[test]

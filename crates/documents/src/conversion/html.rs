@@ -1,0 +1,72 @@
+//! A web page as Markdown, without what only a browser needs.
+
+use std::sync::{Arc, OnceLock};
+
+use htmd::HtmlToMarkdown;
+use htmd::element_handler::{Element, Handlers};
+use htmd::options::{BulletListMarker, Options};
+use pulldown_cmark::{Event, Parser};
+
+use super::{Converted, Unread};
+
+/// Their content is not the page's own text.
+const SKIPPED: [&str; 9] =
+    ["script", "style", "noscript", "template", "svg", "nav", "iframe", "button", "img"];
+
+/// The text of a link that only gives a heading's address.
+const ANCHORS: [&str; 3] = ["¶", "\\#", "§"];
+
+pub(super) fn convert(page: &str) -> Result<Converted, Unread> {
+    let title = Arc::new(OnceLock::new());
+    let found = Arc::clone(&title);
+    let options = Options {
+        bullet_list_marker: BulletListMarker::Dash,
+        ul_bullet_spacing: 1,
+        ol_number_spacing: 1,
+        pad_table_cells: false,
+        bare_pre_as_code_block: true,
+        ..Options::default()
+    };
+    let converter = HtmlToMarkdown::builder()
+        .options(options)
+        .skip_tags(SKIPPED.to_vec())
+        .add_handler(vec!["title"], move |all: &dyn Handlers, element: &Element<'_>| {
+            found.get_or_init(|| all.walk_children_content(element.node, element.context));
+            None
+        })
+        .add_handler(vec!["a"], |all: &dyn Handlers, element: &Element<'_>| {
+            let text = all.walk_children_content(element.node, element.context);
+            (!ANCHORS.contains(&text.trim())).then(|| text.into())
+        })
+        .build();
+    let text = without_escapes(&converter.convert(page).map_err(Unread::damaged)?);
+    // Otherwise a heading would differ from the same title.
+    let text = text.replace('\u{a0}', " ");
+    let title = title
+        .get()
+        .map(|title| Vec::from_iter(without_escapes(title).split_whitespace()).join(" "));
+    Ok(Converted { title: title.filter(|title| !title.is_empty()), text })
+}
+
+/// `max\_size` would not be found as `max_size`. A backslash stays where it keeps a line from being
+/// a heading or a fence, or a cell from ending.
+pub(super) fn without_escapes(markdown: &str) -> String {
+    let mut text = String::with_capacity(markdown.len());
+    let mut copied = 0;
+    let mut text_end = 0;
+    for (event, bytes) in Parser::new(markdown).into_offset_iter() {
+        let Event::Text(own) = event else { continue };
+        // The parser leaves the backslash of an escape out of every text.
+        let before = markdown[..bytes.start].strip_suffix('\\').filter(|it| it.len() >= text_end);
+        text_end = bytes.end;
+        let Some(before) = before else { continue };
+        let is_first = before.is_empty() || before.ends_with('\n');
+        let is_needed =
+            own.starts_with('|') || is_first && own.starts_with(['#', '=', '-', '`', '~', '<']);
+        if !is_needed {
+            text.push_str(&markdown[copied..before.len()]);
+            copied = bytes.start;
+        }
+    }
+    text + &markdown[copied..]
+}
