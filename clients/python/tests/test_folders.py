@@ -135,6 +135,18 @@ def test_what_is_left_out_is_named(db: Database, tmp_path: Path, imported: Impor
         imported(folder._replace(exclude=["*"]))
 
 
+@pytest.mark.parametrize(
+    "ignores",
+    [{".gitignore": "data/"}, {".gitignore": "data/**"}, {"data/docs/.gitignore": "*\n!.gitignore"}],
+)
+def test_a_folder_that_git_wholly_ignores_is_taken(
+    db: Database, tmp_path: Path, imported: Import, ignores: dict[str, str]
+) -> None:
+    filled(tmp_path, {".git/HEAD": "", **ignores})
+    imported(filled(tmp_path / "data/docs", {"a.md": "a", "b/c.md": "c"}))
+    assert paths_of(db) == ["a.md", "b/c.md"]
+
+
 PAGE = """<!doctype html><meta charset="windows-1251"><title>Цены &amp; more</title>
 <style>p { color: red }</style><nav><a href="/">Home</a></nav><script>track()</script>
 <h1>Limits<a href="#limits">¶</a></h1><p>Set <a href="/x">max_size</a> to $5 [net].<img src="a.png">

@@ -93,7 +93,11 @@ pub fn convert_as_child(arguments: impl Iterator<Item = OsString>) -> io::Result
     };
     lower(Resource::Core, 0)?;
     lower(Resource::Cpu, seconds.into())?;
-    lower(Resource::Data, MEMORY_GIB << 30)?;
+    match lower(Resource::Data, MEMORY_GIB << 30) {
+        // Only Linux is known to have this limit. Elsewhere the file is read without it.
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
+        lowered => lowered?,
+    }
     let mut bytes = Vec::new();
     io::stdin().read_to_end(&mut bytes)?;
     let converted = match kind {

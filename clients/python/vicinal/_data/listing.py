@@ -18,6 +18,8 @@ _ENDINGS: dict[Kind, tuple[str, ...]] = {
     "pdf": (".pdf",),
     "docx": (".docx",),
 }
+# Patterns that name both of these in a folder name all that is in it.
+_ANY_NAMES = ("any name", "any name.md")
 # The paths that a note names for each reason.
 _EXAMPLES_MAX = 3
 
@@ -66,7 +68,7 @@ class Listing:
         self._obeys_gitignore = folder.gitignore
         self._tracked = {"/".join(it.split("/")[:n]) for it in tracked for n in _lengths(it)}
         top = Path(os.path.expanduser(folder.path))
-        real = top.resolve()
+        self._top = real = top.resolve()
         excluded = [folder.exclude] if isinstance(folder.exclude, str) else folder.exclude
         self._excluded = _patterns(real, excluded, is_strict=True) if excluded else None
         folders = [real, *real.parents]
@@ -90,7 +92,10 @@ class Listing:
         file = real / ".gitignore"
         if not self._obeys_gitignore or not file.exists():
             return None
-        return _patterns(real, file.read_text("utf-8-sig", "replace").split("\n"), is_strict=False)
+        level = _patterns(real, file.read_text("utf-8-sig", "replace").split("\n"), is_strict=False)
+        # Whoever imports a folder that is wholly kept out of Git wants its files.
+        verdicts = (level.verdict(self._top / name, False) for name in _ANY_NAMES)
+        return None if self._top.is_relative_to(real) and all(verdicts) else level
 
     def _enter(self, path: Path, real: Path, name: str, *, is_ignored: bool) -> None:
         with os.scandir(path) as listed:

@@ -3,13 +3,18 @@
 //! The walker of `ignore` does not tell what it has passed over, so only its patterns are used.
 
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
 use super::{ListError, Rules};
 
+/// Patterns that name both of these in a folder name all that is in it.
+const ANY_NAMES: [&str; 2] = ["any name", "any name.md"];
+
 pub(super) struct Ignores {
+    /// Where the walk begins.
+    top: PathBuf,
     excluded: Gitignore,
     obeys_gitignore: bool,
     /// Those of each folder that the walk is in, the outermost first.
@@ -25,7 +30,12 @@ impl Ignores {
             excluded.add_line(None, pattern).map_err(malformed)?;
         }
         let excluded = excluded.build().map_err(malformed)?;
-        let mut all = Self { excluded, obeys_gitignore: rules.obeys_gitignore, levels: Vec::new() };
+        let mut all = Self {
+            top: folder.to_owned(),
+            excluded,
+            obeys_gitignore: rules.obeys_gitignore,
+            levels: Vec::new(),
+        };
         let folders = Vec::from_iter(folder.ancestors());
         let top = folders.iter().position(|folder| folder.join(".git").exists()).unwrap_or(0);
         folders[1..=top].iter().rev().try_for_each(|above| all.enter(above))?;
@@ -46,7 +56,12 @@ impl Ignores {
             // For Git too, a malformed pattern names nothing.
             _ = patterns.add_line(None, line);
         }
-        self.levels.push(patterns.build().map_err(|error| ListError::at(&file, error))?);
+        let level = patterns.build().map_err(|error| ListError::at(&file, error))?;
+        // Whoever imports a folder that is wholly kept out of Git wants its files.
+        let names =
+            |name| level.matched_path_or_any_parents(self.top.join(name), false).is_ignore();
+        let is_void = self.top.starts_with(folder) && ANY_NAMES.into_iter().all(names);
+        self.levels.push(if is_void { Gitignore::empty() } else { level });
         Ok(())
     }
 

@@ -109,8 +109,9 @@ fn are_documents(inputs: &[Input], args: &FileArgs, target: &Target) -> Result<b
     let left_out = |reason| {
         inputs.iter().filter_map(move |input| input.folder.left_out.get(&reason)).flatten()
     };
-    let table_count = left_out(Reason::OtherKind).filter(|path| is_table(path)).count();
     // Git often ignores files of rows, and they are imported all the same.
+    let others = left_out(Reason::OtherKind).chain(left_out(Reason::Ignored));
+    let table_count = others.filter(|path| Kind::of(path).is_none() && is_table(path)).count();
     let ignored_count = left_out(Reason::Ignored).count();
     if documents().count() <= table_count && (table_count > 0 || ignored_count == 0) {
         if documents().any(|document| document.kind != Kind::Plain) {
@@ -123,15 +124,20 @@ fn are_documents(inputs: &[Input], args: &FileArgs, target: &Target) -> Result<b
     if table_count + ignored_count == 0 && documents().any(|it| it.kind == Kind::Markdown) {
         return Ok(true);
     }
+    let has_any =
+        documents().next().is_some() || left_out(Reason::Ignored).any(|it| Kind::of(it).is_some());
     // Only documents take a language without a column.
-    let Ok(options) = args.options() else { return Ok(true) };
-    let sample = ReadOptions { rows_max: Some(SAMPLE_ROWS), ..options };
-    let Ok(mut source) = Source::open(&args.files, sample) else { return Ok(true) };
+    let sample = args.options().map(|all| ReadOptions { rows_max: Some(SAMPLE_ROWS), ..all });
+    let source = sample.ok().and_then(|sample| Source::open(&args.files, sample).ok());
+    if has_any && source.is_none() {
+        return Ok(true);
+    }
     block_on(async {
         match target.connect().await?.describe().await {
             Err(error) if error.code() == Code::NotFound => {}
             described => return Ok(has_document_columns(&described?)),
         }
+        let Some(mut source) = source.filter(|_| has_any) else { return Ok(false) };
         let on_bad_row = OnBadRow::Skip { report: None };
         let options = Options { choices: args.choices(), on_bad_row, ..Options::default() };
         Ok(source.survey().is_err() || lay_out(&mut source, None, &options).await.is_err())

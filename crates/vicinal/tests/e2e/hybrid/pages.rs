@@ -55,6 +55,11 @@ fn prose_is_told_from_rows() {
     let counts = desk.json("import -c site --language english site").remove(0);
     assert_eq!([&counts["added"], &counts["left_out"]["other_kinds"]], [2, 1]);
 
+    desk.put("kept/.gitignore", "*.csv\nparts/").put("kept/parts/a.csv", "id,name\n1,a\n");
+    desk.refuses("import -c kept kept", "no vectors were found");
+    desk.put("kept/b.csv", "id,name\n2,b\n").put("kept/README.md", "Rows.");
+    desk.refuses("import -c kept kept", "no vectors were found");
+
     desk.put("mixed/a.md", "A.").put("mixed/b.md", "B.");
     desk.put("mixed/rows.jsonl", r#"{"id": 1, "vector": [0.5, 1.5]}"#);
     assert_eq!(desk.json("import -c mixed --metric l2 mixed")[0]["rows"], 1);
