@@ -62,9 +62,11 @@ def test_both_clients_work_in_a_notebook() -> None:
 
 
 @compiled_only("the portable one has no program and no libraries")
-def test_the_wheel_needs_only_numpy_and_brings_its_libraries() -> None:
+def test_the_wheel_needs_three_packages_and_brings_its_libraries() -> None:
     assert [need for need in metadata.requires("vicinal") or () if "extra" not in need] == [
-        "numpy>=1.24"
+        "numpy>=1.24",
+        "pathspec>=0.12",
+        "pyyaml>=6",
     ]
     assert metadata.version("vicinal") == vicinal.__version__
     module = Path(vicinal.__file__).with_name("_native.abi3.so")

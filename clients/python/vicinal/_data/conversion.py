@@ -8,10 +8,7 @@ import importlib
 import importlib.util
 import json
 import os
-import signal
-import subprocess
 import sys
-import tempfile
 from typing import NamedTuple
 
 from .._build import IS_PORTABLE
@@ -48,6 +45,9 @@ def _too_slow(seconds: int) -> Unread:
 
 
 def _by_program(ending: str, data: bytes, seconds: int) -> bytes:
+    import signal
+    import subprocess
+
     line = [program(), "read-document", ending, str(seconds)]
     done = subprocess.run(line, input=data, capture_output=True, check=False)
     if done.returncode == -signal.SIGXCPU:
@@ -60,6 +60,9 @@ def _by_program(ending: str, data: bytes, seconds: int) -> bytes:
 
 
 def _by_script(ending: str, data: bytes, seconds: int) -> bytes:
+    import subprocess
+    import tempfile
+
     if not all(map(importlib.util.find_spec, _EXTRA)):
         raise Unread('HTML, PDF and Word files need `pip install "vicinal[documents]"`')
     psutil = importlib.import_module("psutil")

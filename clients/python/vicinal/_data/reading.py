@@ -2,7 +2,6 @@
 
 import bisect
 import codecs
-import hashlib
 import re
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
@@ -56,6 +55,8 @@ class Reader(NamedTuple):
 
     def read(self, document: Document, stored: StoredFile) -> Contents | Unread | None:
         """None if the file is unchanged. One whose digest is stored is not cut again."""
+        import hashlib
+
         try:
             data = self._load(document)
         except (InvalidArgument, OSError) as error:
