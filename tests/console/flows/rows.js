@@ -168,6 +168,7 @@ export const flows = {
     await visit.fill({ Words: "creme 向量" });
     await visit.click("Search");
     await visit.sees("2 hits");
+    await visit.sees("向量", "mark");
     assert.deepEqual(await visit.page.locator("mark").allInnerTexts(), ["向量", "crème", "crème"]);
     await visit.audit("playground-long");
     await visit.click("Map");
