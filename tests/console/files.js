@@ -1,6 +1,7 @@
 // Files as people save them give the same rows, or a message with cause and way out. This needs no browser.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { csvRows } from "../../crates/http/console/files/csv.js";
 import { languageOf } from "../../crates/http/console/files/language.js";
@@ -41,6 +42,21 @@ export const checks = {
       CSV.replace(",,", ",N/A,"), ROWS, ROWS.replace("null", "NaN"), ROWS.slice(1, -1).replace("},", "}\r\n"), JSON.stringify({ page: {}, rows: JSON.parse(ROWS), next: { a: "}" } }, null, 2),
     ];
     for (const file of files) assert.equal(await read(file), ROWS, String(file));
+  },
+
+  async "separators, decimal marks and dates are guessed as the command guesses them"() {
+    /** @typedef {{ type: string, values: unknown[] }} Column */
+    /** @type {(Column & { file: string, doubt?: true, console?: Column })[]} */
+    const cases = JSON.parse(readFileSync(new URL("../data/tables.json", import.meta.url), "utf8"));
+    for (const { file, doubt, console: own, ...column } of cases) {
+      if (doubt) {
+        await assert.rejects(read(file), / or .*Choose/, file);
+        continue;
+      }
+      const { columns: [{ type }] } = await survey(new File([file], "file"), {});
+      const values = JSON.parse(await read(file)).map((/** @type {{ it: unknown }} */ row) => row.it);
+      assert.deepEqual({ type, values }, own ?? column, file);
+    }
   },
 
   async "values keep their digits, and texts stay texts"() {

@@ -6,6 +6,7 @@ import pytest
 
 import vicinal
 from vicinal import Database, Facet, InvalidArgument, Ranges
+from vicinal._data.languages import CODES, usual_stop_words
 from vicinal.query import Formula, Nearest, Rerank, Text
 
 
@@ -140,3 +141,67 @@ def test_tenants_are_reranked_and_replaced_apart(db: Database) -> None:
     assert [(it["owner"], it["id"]) for it in hits] == [("b", 1), ("a", 2), ("a", 1)]
     assert docs.replace("id > 0", {"id": [3], "text": ["y"]}, key="a") == (1, 0, 2)
     assert len(docs) == 2
+
+
+def test_the_cheapest_chairs_are_chairs(db: Database) -> None:
+    rows = {"id": [1, 2], "title": ["oak chair", "hair clip"], "price": [90, 1]}
+    shop = db.create("shop", rows, texts="title")
+    assert shop.search(text="chair", typos=True).ids.tolist() == [1, 2]
+    assert shop.search(text="chair", typos=True, order_by="price").ids.tolist() == [1]
+    assert shop.search(text="chaiir", typos=True, order_by="price").ids.tolist() == [1]
+
+
+def test_an_untouched_page_asks_no_model(shop: vicinal.Collection) -> None:
+    def fail(*_: object) -> list[int]:
+        raise AssertionError
+
+    facets = [Facet("brand", filter=""), Facet("min_max(price)"), "min_max(day)"]
+    page = shop.search(
+        " ", text="", k=0, rerank=fail, radius=0.5, facets=facets, filter="", parameters={"x": 1}
+    )
+    assert (page.total, len(page), page.facets["price"]) == (600, 0, {"min": 0, "max": 599})
+    assert page.facets["day"]["max"] == datetime(2026, 2, 1, tzinfo=UTC)
+    assert shop.search(total=True, filter="id < {n}", parameters={"n": 3, "x": 1}).total == 3
+    assert shop.search(text="none", facets=["min_max(price)"]).facets == {"price": {}}
+
+
+def test_a_tick_brings_what_its_count_says(shop: vicinal.Collection) -> None:
+    counts = shop.search([0, 0], facets=[Facet("price", limit=2), "brand"]).facets
+    ticks = [Facet("brand", limit=1, filter="brand in {brands}")]
+    page = shop.search([0, 0], facets=ticks, parameters={"brands": ["c", "z"]})
+    assert (counts["price"], page.total) == ({500: 1, 501: 1}, counts["brand"]["c"])
+    assert page.facets == {"brand": {"a": 34, "c": 33, "z": 0}}
+
+
+def test_reranked_pages_go_on_to_the_total(shop: vicinal.Collection) -> None:
+    def by_length(_: str, texts: list[str]) -> list[int]:
+        return [len(text) for text in texts]
+
+    pages = [
+        shop.search(text="thing", rerank=by_length, k=40, offset=offset, total=True)
+        for offset in range(0, 300, 40)
+    ]
+    assert sorted(id for page in pages for id in page.ids) == list(range(0, 600, 2))
+    assert not any(page.ended_by_depth for page in pages)
+    groups = shop.search(text="thing", group_by="brand", count_groups=True, facets=["meta.color"])
+    assert (groups.total, groups.facets) == (3, {"meta.color": {"blue": 3}})
+
+
+def test_a_reranker_gets_rows_of_enough_groups(db: Database) -> None:
+    rows = [
+        {"id": i, "doc": max(i - 59, 0), "body": "cat" + " and more" * (i >= 60)} for i in range(69)
+    ]
+    docs = db.create("docs", rows, texts="body")
+    hits = docs.search(text="cat", k=5, group_by="doc", rerank=lambda _, texts: [1] * len(texts))
+    assert list(hits.groups) == [0, 1, 2, 3, 4]
+
+
+def test_a_folder_has_stop_words_in_every_language_that_has_any(db: Database) -> None:
+    for language in CODES:
+        index = vicinal.TextIndex("body", language=language, stop_words=language)
+        try:
+            db.create(language, columns={"body": str}, texts=index)
+        except InvalidArgument:
+            assert usual_stop_words(language) is None
+        else:
+            assert usual_stop_words(language) == language

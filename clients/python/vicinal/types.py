@@ -48,7 +48,10 @@ A path or a name with a slash stands for a `vicinal.onnx.Reranker`. Other names 
 
 
 class Facet(NamedTuple):
-    """Counts the matches of a search by a column, a path like "meta.color", or "month(created)"."""
+    """Counts the matches of a search by a column, a path like "meta.color", or "month(created)".
+
+    "min_max(price)" gives the least and the greatest value instead, as a slider needs them.
+    """
 
     column: str
     limit: int = 10
@@ -110,6 +113,7 @@ class SearchOptions(TypedDict, total=False):
     snippets: int | None
     total: bool
     facets: Sequence[str | Facet | Ranges]
+    count_groups: bool
     order_by: Names
     min_recall: float | None
     effort: int | None

@@ -127,7 +127,10 @@ export type SoughtBatch = Optional<{
   queries: Iterable<Stage>;
 }>;
 
-/** A column, a path like "meta.color", a unit like "month(created)", or one of these with options. */
+/**
+ * A column, a path like "meta.color", a unit like "month(created)", "min_max(price)" for the ends of a
+ * slider, or one of these with options.
+ */
 export type Facet =
   | string
   | ({ column: string } & Optional<{
@@ -147,6 +150,9 @@ export interface FacetCounts {
   values: { value: Value; range?: [lower: Value, upper: Value]; count: number }[];
   /** All different values, also those past the limit. */
   valueCount: number;
+  /** For "min_max(column)", the least and the greatest value, unless no match has one. */
+  min?: Value;
+  max?: Value;
 }
 
 export type SearchOptions<Names = string> = ReadOptions &
@@ -155,7 +161,7 @@ export type SearchOptions<Names = string> = ReadOptions &
   Effort &
   Wording &
   Optional<{
-    /** How many hits, by default 10. */
+    /** How many hits, by default 10. It may be 0 if the matches are counted. */
     k: number;
     /** What `row` holds, by default nothing. "*" is all scalar columns, and "**" adds vectors. */
     columns: readonly Names[];
@@ -167,7 +173,9 @@ export type SearchOptions<Names = string> = ReadOptions &
     total: boolean;
     /** Count them by these too. */
     facets: readonly Facet[];
-    /** Order all matches by keys like "-published" and "score". An empty `text` then matches all rows. */
+    /** Let the total and the facets count the groups of `groupBy`, and not rows. */
+    countGroups: boolean;
+    /** Order all matches by keys like "-published" and "score". A search for nothing then matches all rows. */
     orderBy: readonly string[];
     /** A reranker of the server. It scores the first rows for `text`, or else for `about`. */
     rerank: string;
@@ -318,7 +326,8 @@ function readFacet(
     ...(range && { range: [read(range[0]), read(range[1])] as [Value, Value] }),
     count: Number(count),
   }));
-  return { column: facet.column, values, valueCount: Number(facet.value_count) };
+  const ends = facet.min == null ? {} : { min: read(facet.min), max: read(facet.max) };
+  return { column: facet.column, values, valueCount: Number(facet.value_count), ...ends };
 }
 
 function placed(

@@ -546,6 +546,8 @@ export type ExplainRequest = {
   compare_rounds?: number | undefined;
   /** How fresh the answer must be. Default: `strong`. */
   consistency?: Consistency | null | undefined;
+  /** Let the total and the facets count the groups of `group_by`, and not rows. */
+  count_groups?: boolean | undefined;
   /** To page through the hits: `""` for the first page, then the `next` of the page before. */
   cursor?: string | null | undefined;
   /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
@@ -574,7 +576,7 @@ export type ExplainRequest = {
   id?: Id | null | undefined;
   /** The score at which hits begin. */
   inner_radius?: number | null | undefined;
-  /** How many hits. Default: 10. */
+  /** How many hits. Default: 10. It may be 0 if the matches are counted. */
   k?: number | null | undefined;
   /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
   key?: Id | null | undefined;
@@ -590,7 +592,7 @@ export type ExplainRequest = {
   min_words?: number | null | undefined;
   /** How many of the nearest rows to skip. */
   offset?: number | undefined;
-  /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+  /** Order all matches by these keys, such as `-published`, `price` or `score`. With this, `total` or `facets`, a search for nothing or for a blank text matches all rows. */
   order_by?: Array<string> | undefined;
   /** The values of the `{names}` in the condition. They are never read as its text. */
   parameters?: Parameters | null | undefined;
@@ -677,11 +679,15 @@ export type ExportStart = {
   types: { [key: string]: string };
 };
 
-/** A column, a path such as `meta.brand`, a unit of time such as `month(created)`, or one of these with options. */
+/** A column, a path such as `meta.brand`, a unit of time such as `month(created)`, `min_max(price)` for the ends of a slider, or one of these with options. */
 export type Facet = string | FacetOptions;
 
 export type FacetCounts = {
   column: string;
+  /** Likewise the greatest. */
+  max?: unknown | undefined;
+  /** For `min_max(column)`: the least number or timestamp, unless no match has one. */
+  min?: unknown | undefined;
   /** All different values, also those past the limit. */
   value_count: number;
   values: Array<FacetValue>;
@@ -887,6 +893,8 @@ export type SearchBatchRequest = {
   columns?: Array<string> | undefined;
   /** How fresh the answer must be. Default: `strong`. */
   consistency?: Consistency | null | undefined;
+  /** Let the total and the facets count the groups of `group_by`, and not rows. */
+  count_groups?: boolean | undefined;
   /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
   depth?: number | undefined;
   /** Prefer hits that differ from those before them. */
@@ -913,7 +921,7 @@ export type SearchBatchRequest = {
   highlight?: boolean | undefined;
   /** The score at which hits begin. */
   inner_radius?: number | null | undefined;
-  /** How many hits. Default: 10. */
+  /** How many hits. Default: 10. It may be 0 if the matches are counted. */
   k?: number | null | undefined;
   /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
   key?: Id | null | undefined;
@@ -925,7 +933,7 @@ export type SearchBatchRequest = {
   min_words?: number | null | undefined;
   /** How many of the nearest rows to skip. */
   offset?: number | undefined;
-  /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+  /** Order all matches by these keys, such as `-published`, `price` or `score`. With this, `total` or `facets`, a search for nothing or for a blank text matches all rows. */
   order_by?: Array<string> | undefined;
   /** The values of the `{names}` in the condition. They are never read as its text. */
   parameters?: Parameters | null | undefined;
@@ -993,6 +1001,8 @@ export type SearchRequest = {
   columns?: Array<string> | undefined;
   /** How fresh the answer must be. Default: `strong`. */
   consistency?: Consistency | null | undefined;
+  /** Let the total and the facets count the groups of `group_by`, and not rows. */
+  count_groups?: boolean | undefined;
   /** To page through the hits: `""` for the first page, then the `next` of the page before. */
   cursor?: string | null | undefined;
   /** The rows of each ranking in that fusion, or before `formula` and `diverse`. Default: 100, and 50 for `rerank`. */
@@ -1023,7 +1033,7 @@ export type SearchRequest = {
   id?: Id | null | undefined;
   /** The score at which hits begin. */
   inner_radius?: number | null | undefined;
-  /** How many hits. Default: 10. */
+  /** How many hits. Default: 10. It may be 0 if the matches are counted. */
   k?: number | null | undefined;
   /** With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes it. */
   key?: Id | null | undefined;
@@ -1039,7 +1049,7 @@ export type SearchRequest = {
   min_words?: number | null | undefined;
   /** How many of the nearest rows to skip. */
   offset?: number | undefined;
-  /** Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then matches all rows. */
+  /** Order all matches by these keys, such as `-published`, `price` or `score`. With this, `total` or `facets`, a search for nothing or for a blank text matches all rows. */
   order_by?: Array<string> | undefined;
   /** The values of the `{names}` in the condition. They are never read as its text. */
   parameters?: Parameters | null | undefined;
@@ -1100,7 +1110,7 @@ export type SearchResponse = {
   /** In a cluster: how far each shard was when it was read. */
   read_at?: Array<Position> | undefined;
   report: plain_SearchReport;
-  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
+  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. With `count_groups`, their groups. */
   total?: number | null | undefined;
   /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
   total_is_bounded?: boolean | null | undefined;
@@ -1115,7 +1125,7 @@ export type SearchResult = {
   facets?: Array<FacetCounts> | undefined;
   /** Nearest first. */
   hits: Array<Hit>;
-  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. */
+  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. With `count_groups`, their groups. */
   total?: number | null | undefined;
   /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
   total_is_bounded?: boolean | null | undefined;
@@ -3278,12 +3288,14 @@ export type vicinal_v1_Expression = {
 export type vicinal_v1_Facet = {
   /** Up to 1,024 ascending numbers or timestamps. The matches are then counted in the ranges before, between and behind them, and every range is in the answer. A range includes its lower bound. */
   bounds?: Array<vicinal_v1_Value> | undefined;
-  /** As in GroupColumn. With `bounds` it may hold floats too. */
+  /** As in GroupColumn. It may hold floats too, and a path may go through every item of an array, as `attributes[*].value` does. */
   column?: string | undefined;
-  /** What the user has chosen in this facet. It holds for the hits, the total and the other facets. This facet counts the matches of a text without it, so that its other values stay visible. */
+  /** What the user has chosen in this facet. It holds for the hits, the total and the other facets. This facet counts without it, so that its other values stay visible. The values that it names are in the answer even beyond the limit, and without any match. A blank one is none. */
   filter?: vicinal_v1_Filter | undefined;
   /** The most values in the answer; 1 to 65,536, default 10. */
   limit?: number | undefined;
+  /** Gives the least and the greatest number or timestamp in the place of counts, as a slider needs them. It goes with no `bounds` and no `time_unit`, and needs feature level 18. */
+  minMax?: boolean | undefined;
   /** Which values come first. Default: those with the most rows. */
   order?: vicinal_v1_GroupOrder | undefined;
   /** As in GroupColumn. */
@@ -3292,6 +3304,9 @@ export type vicinal_v1_Facet = {
 
 export type vicinal_v1_FacetCounts = {
   column?: string | undefined;
+  max?: vicinal_v1_Value | undefined;
+  /** With `min_max`, unless no match has a number. */
+  min?: vicinal_v1_Value | undefined;
   /** The different values, with those that the limit has cut off. */
   valueCount?: string | undefined;
   values?: Array<vicinal_v1_FacetValue> | undefined;
@@ -4000,12 +4015,13 @@ export type vicinal_v1_MapResponse = {
   vectorColumn?: string | undefined;
 };
 
-/** The matches of one query. Those of a text are all rows that it finds. Any other search, and a stage with a radius, matches the rows that it hands up. */
+/** The matches of one query. Those of a text are all rows that it finds. Any other search, and a stage with a radius, matches the rows that it hands up without the filters of the facets. */
 export type vicinal_v1_Matches = {
   /** One for each of the request's. */
   facets?: Array<vicinal_v1_FacetCounts> | undefined;
   /** Whether a stage has handed up as many rows as its depth allows, so that more might match. */
   isBounded?: boolean | undefined;
+  /** With `count_groups`, this and the `rows` of each FacetValue are numbers of groups. */
   total?: string | undefined;
 };
 
@@ -4518,7 +4534,7 @@ export type vicinal_v1_Rerank = {
   model?: string | undefined;
   /** At most 64 KiB. */
   question?: string | undefined;
-  /** The `ids`, `keys` and `scores` of the rows. Others are left out. */
+  /** The `ids`, `keys` and `scores` of the rows. Others are not ranked. They follow the ranked rows if the matches are counted, and are left out otherwise. */
   scored?: vicinal_v1_Hits | undefined;
 };
 
@@ -4861,6 +4877,7 @@ export type vicinal_v1_SearchBatchRequest = {
   collection?: string | undefined;
   /** Columns to return with each hit, as in GetRequest. Default: ids and scores only. */
   columns?: Array<string> | undefined;
+  countGroups?: boolean | undefined;
   /** Default: `default`. */
   database?: string | undefined;
   facets?: Array<vicinal_v1_Facet> | undefined;
@@ -4874,7 +4891,7 @@ export type vicinal_v1_SearchBatchRequest = {
   highlight?: boolean | undefined;
   /** As in SearchRequest. */
   innerRadius?: number | undefined;
-  /** Rows to return per query; 1 to 16,384. There is no default: 0 is refused. */
+  /** Rows to return per query, as in SearchRequest. */
   k?: number | undefined;
   /** Applies to each query, as in SearchRequest. It is added to k in the limit on vectors times k. */
   offset?: number | undefined;
@@ -4952,13 +4969,15 @@ export type vicinal_v1_SearchRequest = {
   collection?: string | undefined;
   /** Columns to return with each hit, as in GetRequest. Default: ids and scores only. */
   columns?: Array<string> | undefined;
+  /** Whether the total and the facets count the groups of `group_by`, and not rows. It implies `total`, and needs feature level 18. */
+  countGroups?: boolean | undefined;
   /** Set this to page through the nearest rows, k at a time and to any depth, ordered by score and then by id. Use an empty value for the first page. Then pass the previous page's `next`, with the same collection, vector, filter and radiuses. A cursor stays valid across writes and restarts. A row that exists, passes the filter and keeps its vector throughout appears once. A row whose vector changes appears at its new position, if that is still ahead. Exact searches miss no row; others miss the rows that their index does not find. A page costs as much as a search for all pages up to it, and at most one exact search. Cannot be combined with offset or group_by. A server that computes scores with another instruction set refuses the cursor (INVALID_ARGUMENT), and an upgraded server may refuse it. */
   cursor?: string | undefined;
   /** Default: `default`. */
   database?: string | undefined;
   /** Up to 32. They imply `total`. */
   facets?: Array<vicinal_v1_Facet> | undefined;
-  /** Only rows that pass can be found, however few they are. Default: all rows. */
+  /** Only rows that pass can be found, however few they are. Default, and for a blank text: all rows. */
   filter?: vicinal_v1_Filter | undefined;
   /** Group hits by this bool, integer, timestamp or string column, or by a path into JSON such as `meta.brand`. Nulls form one group, with the arrays and objects of a path. k and offset then count groups, and the answer has the nearest rows of the k nearest groups. A group ranks by its nearest row. Fewer than k groups are returned only if fewer exist. Default: no grouping. */
   groupBy?: string | undefined;
@@ -4968,7 +4987,7 @@ export type vicinal_v1_SearchRequest = {
   highlight?: boolean | undefined;
   /** Inner bound on scores. Only rows that score at least this are returned (at most this, if higher is nearer). Nearer rows do not count toward k. Default: no bound. */
   innerRadius?: number | undefined;
-  /** Number of rows to return; 1 to 16,384. There is no default: 0 is refused. */
+  /** Number of rows to return; 1 to 16,384. There is no default. 0 is refused, unless the matches are counted. */
   k?: number | undefined;
   /** Number of nearest rows to skip; k + offset is at most 16,384. Pages by offset are guaranteed to fit together only with `exact`. For other searches use `cursor`. */
   offset?: number | undefined;
@@ -4986,7 +5005,7 @@ export type vicinal_v1_SearchRequest = {
   round?: string | undefined;
   /** If above 0, each Highlight has a snippet of about so many characters, at most 65,536. It implies `highlight`. A hit without a word of the search gets the start of its longest text. */
   snippetCharacters?: number | undefined;
-  /** Whether `Hits.matches` counts the matches. This and the following need feature level 16. */
+  /** Whether `Hits.matches` counts the matches. The matches that a tree does not rank then follow those that it does, so that pages by `offset` go on to the total. This and the following need feature level 16. */
   total?: boolean | undefined;
   /** Exactly one vector, dense or sparse. */
   vector?: vicinal_v1_Vectors | undefined;

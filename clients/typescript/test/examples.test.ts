@@ -21,7 +21,9 @@ function extract(page: string, name: string, address: string) {
   return { path, expected };
 }
 
-for (const [name, page] of Object.entries({ manual: MANUAL, readme: "README.md" })) {
+const PAGES = { manual: MANUAL, readme: "README.md", shop: "../../docs/shop.md" };
+
+for (const [name, page] of Object.entries(PAGES)) {
   test(`the ${name} compiles and runs in Node`, async (t) => {
     const server = await serve(await listenAsModel(t));
     t.after(server.stop);

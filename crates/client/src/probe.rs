@@ -18,10 +18,14 @@ pub(crate) enum Feature {
     Scaling,
     Ranking,
     Pages,
+    WholePages,
 }
 
 /// The feature level of [`Feature::Pages`].
 const PAGES_LEVEL: u32 = 16;
+
+/// That of [`Feature::WholePages`].
+const WHOLE_PAGES_LEVEL: u32 = 18;
 
 impl Feature {
     /// Says what to do about a server that lacks the call.
@@ -38,6 +42,7 @@ impl Feature {
             Self::Pages => {
                 "totals, facets, orders, snippets, rerankers, `replace`, synonyms, stop words or models of several columns"
             }
+            Self::WholePages => "`count_groups` or `min_max`",
         };
         Status::unimplemented(format!("the server knows no {lacking}; upgrade it"))
     }
@@ -99,7 +104,7 @@ impl Client {
                 let probe = proto::AnalyzeRequest { database, collection, ..Default::default() };
                 link.search().analyze(self.request(probe)).await.map(drop)
             }
-            Feature::Ranking | Feature::Pages => {
+            Feature::Ranking | Feature::Pages | Feature::WholePages => {
                 let probe = proto::ListModelsRequest { database, collection };
                 let level = link
                     .collections()
@@ -107,7 +112,9 @@ impl Client {
                     .await?
                     .into_inner()
                     .feature_level;
-                if feature == Feature::Pages && level < PAGES_LEVEL {
+                if feature == Feature::Pages && level < PAGES_LEVEL
+                    || feature == Feature::WholePages && level < WHOLE_PAGES_LEVEL
+                {
                     Err(Status::unimplemented(""))
                 } else {
                     Ok(())

@@ -262,10 +262,19 @@ type ReadHits<H> = fn(unfrozen::Hits) -> Result<H, String>;
 impl<Queries> Search<Queries> {
     /// The latest of its features that an older server would ignore.
     fn latest_feature(&self) -> Option<Feature> {
-        let unfrozen::SearchRequest { total, facets, order_by, snippet_characters, .. } =
-            &self.message;
+        let unfrozen::SearchRequest {
+            total,
+            facets,
+            order_by,
+            snippet_characters,
+            count_groups,
+            ..
+        } = &self.message;
         let is_page =
             *total || !facets.is_empty() || !order_by.is_empty() || *snippet_characters > 0;
+        if *count_groups || facets.iter().any(|facet| facet.min_max) {
+            return Some(Feature::WholePages);
+        }
         self.trees
             .iter()
             .map(|tree| latest_feature(&tree.message))
@@ -362,6 +371,7 @@ impl<Queries> Search<Queries> {
             group_size: one.group_size,
             highlight: one.highlight,
             total: one.total,
+            count_groups: one.count_groups,
             facets: one.facets,
             order_by: one.order_by,
             snippet_characters: one.snippet_characters,

@@ -65,7 +65,7 @@ pub struct Args {
     search: SearchArgs,
 
     /// Find all rows that pass the filter and are within the radius bounds. They are read in pages.
-    #[arg(long, conflicts_with_all = ["k", "offset", "group_by", "total", "facet"])]
+    #[arg(long, conflicts_with_all = ["k", "offset", "group_by", "total", "facet", "count_groups"])]
     all: bool,
 
     /// Mark the words that were found. With --json, give their ranges of bytes.
@@ -90,7 +90,7 @@ pub(crate) struct SearchArgs {
     #[command(flatten)]
     question: Question,
 
-    /// Number of rows or groups to find. More than 16,384 rows are read in pages.
+    /// Number of rows or groups to find. More than 16,384 rows are read in pages. 0 gives only the counts.
     #[arg(short, long, default_value_t = 10)]
     k: u32,
 
@@ -295,6 +295,9 @@ fn print_json(found: &Found<Ranked>, limit: usize, args: &Args) -> Result<(), Fa
 /// Prints the first `limit` hits of all pages.
 fn print_table(pages: &[Found<Ranked>], limit: usize, args: &Args) -> Result<(), Failure> {
     let Some(first) = pages.first().filter(|found| !found.hits.rows.is_empty()) else {
+        if args.search.k == 0 {
+            return Ok(());
+        }
         let wanted = if args.search.question.is_dense() { "" } else { "matches, " };
         output::note(format_args!(
             "nothing found: no row {wanted}passes the filter and is within the bounds, or there are none"
@@ -326,7 +329,10 @@ fn print_table(pages: &[Found<Ranked>], limit: usize, args: &Args) -> Result<(),
     for (at, (found, row)) in rows.take(limit).enumerate() {
         let Ranked { rows, scores, stages, highlights, .. } = &found.hits;
         let group = groups.get(at).map(output::cell);
-        let heads = group.into_iter().chain([format!("{:.4}", scores[row])]);
+        // The lowest score stands for none.
+        let score =
+            if scores[row] == f32::MIN { "-".to_owned() } else { format!("{:.4}", scores[row]) };
+        let heads = group.into_iter().chain([score]);
         let stages = stages.iter().map(|stage| {
             stage.hits[row]
                 .map_or_else(|| "-".to_owned(), |of| format!("{:.4} #{}", of.score, of.rank))

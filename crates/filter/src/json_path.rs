@@ -5,11 +5,18 @@ use crate::json::{Found, Items, Path};
 use crate::tree::{Node, NodeKind, Operator};
 use crate::value::Value;
 use std::borrow::Cow;
-use vicinal_types::{Column, ColumnType, ScalarType, Schema};
+use vicinal_types::{Column, ColumnType, ScalarType, Schema, limits};
 
 /// The place of a value in the documents of a column.
 #[derive(Clone, Debug)]
-pub struct JsonPath(Path);
+pub struct JsonPath {
+    path: Path,
+    /// For each `[*]`, the path that goes on in every item.
+    within_items: Vec<Path>,
+}
+
+/// Stands for every item of an array.
+const EACH_ITEM: &str = "[*]";
 
 /// A value that rows can be grouped by.
 #[derive(Clone, Debug, PartialEq)]
@@ -39,9 +46,30 @@ impl JsonPath {
                 [0, 1].map(|at| operands[at].kind())
             && let Some(column) = json_column(schema, column)
         {
-            return Ok(Some((column, Self(Path::parse(path)?))));
+            return Ok(Some((column, Self { path: Path::parse(path)?, within_items: Vec::new() })));
         }
         Ok(None)
+    }
+
+    /// The same, or a path through every item of an array, such as `attributes[*].value`. Such a path
+    /// has only [`keys`](Self::keys).
+    ///
+    /// # Errors
+    /// What is wrong with the path.
+    pub fn named_with_items<'a>(
+        schema: &'a Schema,
+        name: &str,
+    ) -> Result<Option<(&'a Column, Self)>, String> {
+        let plain = Self::named(schema, name);
+        let (Err(_), Some((start, rest))) = (&plain, name.split_once(EACH_ITEM)) else {
+            return plain;
+        };
+        let (column, path) = start.split_at(start.find(['.', '[']).unwrap_or(start.len()));
+        let Some(column) = json_column(schema, column) else { return plain };
+        let parse = |path: &str| Path::parse(&format!("${path}"));
+        let pieces = rest.splitn(limits::JSON_DEPTH_MAX, EACH_ITEM);
+        let within_items = pieces.map(parse).collect::<Result<_, _>>()?;
+        Ok(Some((column, Self { path: parse(path)?, within_items })))
     }
 
     /// The call of `json_get` that `meta.brand` stands for.
@@ -54,20 +82,35 @@ impl JsonPath {
 
     /// The value in a document.
     pub fn key<'a>(&self, document: &'a str) -> JsonKey<'a> {
-        key_of(self.0.find(document, Items::Counted))
+        key_of(self.path.find(document, Items::Counted))
     }
 
     /// The same, or the items if it is an array.
     pub fn keys<'a>(&self, document: &'a str) -> Vec<JsonKey<'a>> {
-        match self.0.find(document, Items::Read) {
-            Found::Array(_, items) => items.into_iter().map(key_of).collect(),
-            other @ (Found::Null
-            | Found::Bool(_)
-            | Found::Int(_)
-            | Found::Float(_)
-            | Found::Text(_)
-            | Found::Object) => vec![key_of(other)],
+        let mut keys = Vec::new();
+        add_keys(document, &self.path, &self.within_items, &mut keys);
+        keys
+    }
+}
+
+fn add_keys<'a>(
+    document: &'a str,
+    path: &Path,
+    within_items: &[Path],
+    keys: &mut Vec<JsonKey<'a>>,
+) {
+    let items = if within_items.is_empty() { Items::Read } else { Items::Spelled };
+    match (path.find(document, items), within_items) {
+        (Found::Array(_, items), []) => keys.extend(items.into_iter().map(key_of)),
+        (other, []) => keys.push(key_of(other)),
+        (Found::Array(_, items), [next, later @ ..]) => {
+            for item in items {
+                if let Found::Text(Cow::Borrowed(item)) = item {
+                    add_keys(item, next, later, keys);
+                }
+            }
         }
+        (_, [_, ..]) => {}
     }
 }
 

@@ -14,7 +14,8 @@ use crate::lists::Bounded;
 use crate::names::{AnyCase, shown};
 use crate::stage::condition;
 
-/// A column, a path such as `meta.brand`, a unit of time such as `month(created)`, or one of these with options.
+/// A column, a path such as `meta.brand`, a unit of time such as `month(created)`, `min_max(price)` for the ends
+/// of a slider, or one of these with options.
 #[derive(JsonSchema)]
 #[schemars(untagged)]
 pub enum Facet {
@@ -96,14 +97,13 @@ impl Facet {
             Self::Options(options) => options,
         };
         let bound = |Bound(kind): &Bound| v1::Value { kind: Some(kind.clone()) };
-        let v1::GroupColumn { column, time_unit } = group_column(&options.column)?;
+        let filter = options.filter.as_ref().filter(|text| !text.trim().is_empty());
         Ok(v1::Facet {
-            column,
-            time_unit,
             bounds: options.bounds.iter().map(bound).collect(),
             limit: options.limit,
             order: GroupOrder::number(options.order),
-            filter: options.filter.as_ref().map(|text| condition(text, parameters)),
+            filter: filter.map(|text| condition(text, parameters)),
+            ..facet_column(&options.column)?
         })
     }
 }
@@ -169,6 +169,18 @@ fn bounds<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Bound>, D::Error> {
 pub fn applied(text: &str) -> Option<(String, &str)> {
     let (name, column) = text.trim().strip_suffix(')')?.split_once('(')?;
     Some((name.trim().to_uppercase(), column.trim()))
+}
+
+/// Reads what a facet is of: a column, a path, `month(created)` or `min_max(price)`.
+///
+/// # Errors
+/// `Invalid` for an unknown unit of time.
+pub fn facet_column(text: &str) -> Result<v1::Facet> {
+    if let Some((_, column)) = applied(text).filter(|(name, _)| name == "MIN_MAX") {
+        return Ok(v1::Facet { column: column.to_owned(), min_max: true, ..Default::default() });
+    }
+    let v1::GroupColumn { column, time_unit } = group_column(text)?;
+    Ok(v1::Facet { column, time_unit, ..Default::default() })
 }
 
 /// Reads a column, a path, or `month(created)`.

@@ -15,7 +15,7 @@ pub mod schemas;
 mod stage;
 
 pub use declaration::Declaration;
-pub use facet::{Facet, FacetOptions, GroupOrder, applied, group_column};
+pub use facet::{Facet, FacetOptions, GroupOrder, applied, facet_column, group_column};
 pub use names::{AnyCase, SHOWN_MAX, at, shown};
 pub use ranking::Ranking;
 pub use stage::{

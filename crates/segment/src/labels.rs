@@ -48,6 +48,15 @@ impl Labels {
         }
     }
 
+    /// The places of one row's values.
+    pub fn of_row(&self, row: u32) -> &[u16] {
+        if self.starts.is_empty() {
+            return std::slice::from_ref(&self.numbers[row as usize]);
+        }
+        let [start, end] = [row, row + 1].map(|at| self.starts[at as usize] as usize);
+        &self.numbers[start..end]
+    }
+
     /// Their memory.
     pub fn bytes(&self) -> usize {
         let text =

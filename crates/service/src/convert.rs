@@ -62,6 +62,7 @@ pub(crate) use multi::new_multi_column_in;
 pub(crate) use options::{
     balance_in, balance_out, consistency_in, level_in, partial_ok_in, request_id_in,
 };
+pub(crate) use page::wants_all_matches;
 pub(crate) use repeats::{embeddings_of, index_dimensions_of, repeat_declaration, tiering_of};
 pub(crate) use rows::{
     columns_in, fetch_ids_in, ids_of, positions_out, rows_in, rows_out, scroll_in, update_in,

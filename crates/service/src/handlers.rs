@@ -2,6 +2,7 @@
 
 mod access;
 mod admin;
+mod blanks;
 mod cluster;
 mod collections;
 mod columns;

@@ -1,6 +1,8 @@
 //! The stop words and synonyms of an index, in the form that queries use.
 
 use crate::analyser::Analyser;
+use crate::near::Verdict;
+use crate::pattern::Forms;
 use crate::phrase::Phrase;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -27,6 +29,8 @@ pub struct Lexicon {
     synonyms: HashMap<Vec<Arc<str>>, Synonyms>,
     /// The numbers of words that terms have.
     lengths: BTreeSet<usize>,
+    /// The words of all terms, ascending.
+    words: Vec<Arc<str>>,
 }
 
 /// What one term finds beside itself.
@@ -102,7 +106,14 @@ impl Lexicon {
                 lexicon.add_member(text, &group, &places[text])?;
             }
         }
+        let words = BTreeSet::from_iter(lexicon.synonyms.keys().flatten().cloned());
+        lexicon.words = words.into_iter().collect();
         Ok(lexicon)
+    }
+
+    /// Whether there are usual stop words for the language with this English name.
+    pub fn knows_stop_words(language: &str) -> bool {
+        known_stop_languages().any(|(name, _)| name == language)
     }
 
     /// Gives the terms of a text, which stand at `own` in a group, the rest of that group.
@@ -136,6 +147,41 @@ impl Lexicon {
         self.stop_words.contains(&*analyser.unaccented(folded.into()))
     }
 
+    /// The most words that a term has.
+    pub(crate) fn longest_term(&self) -> usize {
+        self.lengths.last().copied().unwrap_or(0)
+    }
+
+    /// The words of terms that a prefix or a word with typos stands for.
+    pub(crate) fn words_among(&self, forms: &Forms) -> BTreeSet<&Arc<str>> {
+        let from = |start: &str| &self.words[self.words.partition_point(|word| **word < *start)..];
+        let mut found = BTreeSet::new();
+        for whole in forms.whole.iter().chain(&forms.spellings) {
+            found.extend(from(whole).first().filter(|word| ***word == **whole));
+        }
+        for start in &forms.starts {
+            found.extend(from(start).iter().take_while(|word| word.starts_with(start.as_str())));
+        }
+        for near in &forms.near {
+            let mut rest = &self.words[..];
+            while let Some(word) = rest.split_off_first() {
+                match near.judge(word) {
+                    Verdict::Match => _ = found.insert(word),
+                    Verdict::Short => {}
+                    Verdict::Astray { shared, next } => {
+                        let is_astray = |later: &Arc<str>| {
+                            later.strip_prefix(&word[..shared]).is_some_and(|end| {
+                                next.is_none_or(|next| end.chars().next() < Some(next))
+                            })
+                        };
+                        rest = &rest[rest.partition_point(is_astray)..];
+                    }
+                }
+            }
+        }
+        found
+    }
+
     /// The terms that some words begin with: the number of their words, and their synonyms.
     pub(crate) fn synonyms(&self, words: &[Arc<str>]) -> impl Iterator<Item = (usize, &Synonyms)> {
         self.lengths
@@ -144,14 +190,17 @@ impl Lexicon {
     }
 }
 
+fn known_stop_languages() -> impl Iterator<Item = (&'static str, &'static str)> {
+    STOP_LANGUAGES.split(' ').filter_map(|both| both.split_once(':'))
+}
+
 fn usual_stop_words(language: &str) -> Result<&'static [&'static str], String> {
     if language.is_empty() {
         return Ok(&[]);
     }
-    let known = || STOP_LANGUAGES.split(' ').filter_map(|both| both.split_once(':'));
-    let code = known().find(|(name, code)| [*name, *code].contains(&language));
+    let code = known_stop_languages().find(|(name, code)| [*name, *code].contains(&language));
     code.and_then(|(_, code)| stop_words::lookup(code)).ok_or_else(|| {
-        let names = Vec::from_iter(known().map(|(name, _)| name)).join(", ");
+        let names = Vec::from_iter(known_stop_languages().map(|(name, _)| name)).join(", ");
         format!("has the stop words of an unknown language; give a list, or one of {names}")
     })
 }

@@ -97,6 +97,11 @@ impl Pattern {
         &self.spellings[0].text
     }
 
+    /// Whether it stands for the words that it begins.
+    pub(crate) fn is_prefix(&self) -> bool {
+        self.is_prefix
+    }
+
     /// Whether it stands for more than the spellings of the typed word.
     pub(crate) fn is_loose(&self) -> bool {
         self.is_prefix || self.edits > 0 || !self.others.is_empty()

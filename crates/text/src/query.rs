@@ -2,6 +2,7 @@
 
 mod clauses;
 mod fingerprint;
+mod guesses;
 mod highlights;
 mod syntax;
 
@@ -9,7 +10,7 @@ use crate::analyser::Analyser;
 use crate::lexicon::Lexicon;
 use crate::pattern::{Forms, Pattern};
 use crate::phrase::{Phrase, column_key, end_key};
-use clauses::{Builder, EXPANDED_BYTES_MAX, How};
+use clauses::{Builder, EXPANDED_BYTES_MAX, How, TypedWord};
 pub use highlights::joined;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -70,6 +71,8 @@ pub struct Reading {
     pub ends_in_prefix: bool,
     /// Whether brackets need all their words, and not one.
     pub needs_all: bool,
+    /// Whether a prefix or a word with typos has the synonyms of the words that it stands for.
+    pub guesses_synonyms: bool,
 }
 
 /// How a word stands in a query.
@@ -145,7 +148,7 @@ impl Query {
         slop: u32,
     ) -> Result<Self, QueryError> {
         let item = Item { sign: Sign::Plus, column: None, body: Body::Quoted(0..text.len(), slop) };
-        Self::of(&rules.into(), text, Reading::default(), || vec![item])
+        Self::of(Builder::new(&rules.into(), text), Reading::default(), || vec![item])
     }
 
     /// Reads a text with [syntax](Reading::has_syntax). A phrase is required, unless it has a minus.
@@ -166,8 +169,36 @@ impl Query {
         text: &str,
         reading: Reading,
     ) -> Result<Self, QueryError> {
-        let rules = &rules.into();
-        Self::of(rules, text, reading, || match reading.has_syntax {
+        Self::built(Builder::new(&rules.into(), text), reading)
+    }
+
+    /// Reads a text, and allows no typos in the words that rows have. `is_found` says that for each of the
+    /// [words](Self::words) of the same text without typos.
+    ///
+    /// # Errors
+    /// If it is past a limit.
+    pub fn read_sparing<'a>(
+        rules: impl Into<Rules<'a>>,
+        text: &str,
+        reading: Reading,
+        is_found: &[bool],
+    ) -> Result<Self, QueryError> {
+        let rules = rules.into();
+        let exact = Self::read(rules, text, Reading { has_typos: false, ..reading })?;
+        let mut builder = Builder::new(&rules, text);
+        for ((key, _), _) in exact.words().zip(is_found).filter(|(_, is_found)| **is_found) {
+            let pattern = exact.patterns.get(key);
+            builder.found.insert(TypedWord {
+                text: pattern.map_or(key, Pattern::word).to_owned(),
+                is_prefix: pattern.is_some_and(Pattern::is_prefix),
+            });
+        }
+        Self::built(builder, reading)
+    }
+
+    fn built(builder: Builder<'_>, reading: Reading) -> Result<Self, QueryError> {
+        let Builder { rules, text, .. } = builder;
+        Self::of(builder, reading, || match reading.has_syntax {
             true => syntax::parse(text, rules.columns, !rules.analyser.is_first()),
             false => {
                 vec![Item { sign: Sign::None, column: None, body: Body::Words(0..text.len()) }]
@@ -176,15 +207,14 @@ impl Query {
     }
 
     fn of(
-        rules: &Rules<'_>,
-        text: &str,
+        mut builder: Builder<'_>,
         reading: Reading,
         items: impl FnOnce() -> Vec<Item>,
     ) -> Result<Self, QueryError> {
+        let Builder { rules, text, .. } = builder;
         if text.len() > QUERY_TEXT_BYTES_MAX {
             return Err(QueryError::Bytes(text.len()));
         }
-        let mut builder = Builder::new(rules, text);
         let clause = builder.clause(&items(), How { reading, is_scored: true, column: None })?;
         let Builder { words, patterns, typed, mut marks, .. } = builder;
         let (units, required, excluded) = clause.settled(&mut marks);

@@ -183,7 +183,7 @@ export const flows = {
     await visit.gone(".facets");
   },
 
-  async "with a vector or a formula, the last page that is offered is full"(visit) {
+  async "pages reach the last match, also with a vector or a formula"(visit) {
     const { page } = visit;
     /** @type {Record<string, string>[]} */
     const searches = [{ id: "0" }, { id: "0", order: "price" }, { id: "0", text: "box" }, { id: "0", text: "box", order: "price" },
@@ -193,7 +193,7 @@ export const flows = {
       await visit.sees(/^1 to 10$/, "h2");
       await visit.settled();
       await page.locator(".pager a").nth(-2).click();
-      await visit.sees("91 to 100", "h2");
+      await visit.sees(search.text ? "301 to 305" : "91 to 100", "h2");
       assert.equal(await page.getByRole("link", { name: "Next" }).count(), 0);
     }
     await visit.open("playground", { c: "near", text: "box" });
@@ -203,6 +203,8 @@ export const flows = {
     await boxOf(visit, "shelf", "s1 33").click();
     await seesProducts(visit, Array.from({ length: 10 }, (_, at) => ({ title: `box ${3 * at + 1}` })));
     await boxOf(visit, "shelf", "s2 33").waitFor();
+    await visit.click("4");
+    await visit.sees("31 to 33", "h2");
     await visit.pictures("catalogue-vector");
   },
 };

@@ -37,7 +37,8 @@ pub fn text(data: &[u8]) {
     });
     let [has_syntax, has_typos, ends_in_prefix, needs_all] =
         [4, 8, 16, 64].map(|bit| flags & bit != 0);
-    let reading = Reading { has_syntax, has_typos, ends_in_prefix, needs_all };
+    let reading =
+        Reading { has_syntax, has_typos, ends_in_prefix, needs_all, guesses_synonyms: true };
     // A pattern stands for the word that it was made from, too.
     let loose = Query::read(analyser, &text, Reading { has_syntax: false, ..reading });
     assert_eq!(loose.expect("a short text").highlights(&text), highlights, "{text:?}");

@@ -14,6 +14,7 @@ from .._data.conversion import Unread
 from .._data.declaration import Declaration, TextIndex
 from .._data.documents import Folder
 from .._data.embedder import called
+from .._data.languages import usual_stop_words
 from .._data.listing import Document, Listing, Reason
 from .._data.losses import Losses
 from .._data.reading import Contents, Reader, StoredFile
@@ -45,7 +46,9 @@ def declaration(folder: Folder, declared: Declaration, *, is_full: bool) -> Decl
     further = reversed(_FURTHER.items()) if is_full and _FURTHER.keys().isdisjoint(own) else ()
     whole = declared.copy()
     whole["id"], whole["columns"] = str, {**columns, **dict(further), **own}
-    whole.setdefault("texts", TextIndex({"heading": 2, "text": 1}, language=folder.language))
+    stop_words = usual_stop_words(folder.language) if is_full else None
+    index = TextIndex({"heading": 2, "text": 1}, language=folder.language, stop_words=stop_words)
+    whole.setdefault("texts", index)
     return whole
 
 

@@ -5,7 +5,7 @@ from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
 from typing import Any, Unpack
 
 from .._data.encoding import checked_ids, ids_message, numbers, vectors_message
-from .._data.facets import facet_messages
+from .._data.facets import facet_messages, is_blank_filter
 from .._data.frames import column_values
 from .._data.multi import is_matrix
 from .._data.rows import Hits
@@ -40,7 +40,9 @@ _OF_STAGES = (
     "depth",
     "rerank",
 )
-_OF_TREES = frozenset(("depth", "rerank", "text_weight", "total", "facets", "order_by"))
+_OF_TREES = frozenset(
+    ("depth", "rerank", "text_weight", "total", "facets", "count_groups", "order_by")
+)
 
 # A request for many vectors stays well below the limits on messages and on time.
 _BATCH_QUERIES = 1024
@@ -73,8 +75,9 @@ async def search(
     rerank: a model that scores the best rows anew, for `text` or the sentence. See `Rerank`.
     depth: the rows that each search hands up, or with `rerank` those that are scored.
     total, facets: count all matches, and count them by columns, `Facet`s or `Ranges`.
-    order_by: order all matches by keys like "-published" and "score". With these three, a search
-        without text and vector matches all rows.
+    count_groups: let these count the groups of `group_by`, and not rows.
+    order_by: order all matches by keys like "-published" and "score". With these four, a search
+        for nothing or for a blank text matches all rows. With the first three, `k` may be 0.
     snippets: return so many characters of each text around the words, as `highlights`.
     highlight: also return the searched texts, and where the words stand in them.
     columns: the columns to return. "*" is all scalar columns, and "**" adds vectors.
@@ -170,8 +173,8 @@ async def search_pages(
 ) -> AsyncGenerator[Hits, None]:
     """Yields pages of `k` rows, nearest first, until there are no more.
 
-    A tree of several stages ends with the rows that its inputs hand up. Its pages are taken by
-    `offset`, like those of `like`, so writes between them can shift rows.
+    A tree of several stages ends with the rows that its inputs hand up, or with `total` with its last
+    match. Its pages are taken by `offset`, like those of `like`, so writes between them can shift rows.
     """
     remote, request = remote_of(self), _request(k, options)
     schema = await remote.fresh_schema()
@@ -340,7 +343,9 @@ async def _with_tree(
 async def _for_trees(
     remote: Remote, request: Message, trees: list[Tree], schema: Schema
 ) -> Message:
-    if any(tree.is_later for tree in trees):
+    if request.get("count_groups") or any(it.get("min_max") for it in request.get("facets", ())):
+        await check_level(remote, 18)
+    elif any(tree.is_later for tree in trees):
         await check_level(remote)
     elif not remote.channel.is_probed and any(tree.is_loose for tree in trees):
         await models.check_server(remote)
@@ -369,14 +374,14 @@ def _hits(batch: Message, answer: Message, schema: Schema, key_type: str | None)
     return Hits(batch, answer, schema, key_type)
 
 
-def _request(k: int, options: Mapping[str, Any]) -> Message:
+def _request(k: int, options: SearchOptions) -> Message:
     request: Message = {"k": k}
     if not options:
         return request
     check_keywords(options, _OPTIONS)
     params: Message = {}
     parameters, text = options.get("parameters"), options.get("filter")
-    for name, value in options.items():
+    for name, value in dict[str, Any](options).items():
         if value is None or value is False or name in _OF_STAGES:
             continue
         if name in ("min_recall", "effort", "exact", "allow_cached"):
@@ -398,6 +403,11 @@ def _request(k: int, options: Mapping[str, Any]) -> Message:
         others = [it["filter"] for it in request.get("facets", ())] + request.get("order_by", [])
         foreign = {name for it in others if it for name in it["parameters"]} - parameter_names(text)
         parameters = {name: it for name, it in parameters.items() if name not in foreign}
+    # A page sends the same arguments whatever its user has chosen.
+    if is_blank_filter(text):
+        text, parameters = None, None
+    elif has_page(options):
+        parameters = used_by([text], parameters)
     # Without a text, the parameters must be those of stages.
     request["filter"] = filter_message("" if text is None and parameters else text, parameters)
     return request

@@ -17,6 +17,10 @@ def term(text: str, outer: str) -> Message:
     return {"column": text.strip()}
 
 
+def is_blank_filter(text: object) -> bool:
+    return isinstance(text, str) and not text.strip()
+
+
 def facet_messages(given: Any, parameters: Parameters | None) -> list[Message]:
     is_one = isinstance(given, (Facet, Ranges)) or not is_many(given)
     return [_facet(it, parameters) for it in ([given] if is_one else given)]
@@ -27,7 +31,10 @@ def _facet(given: object, parameters: Parameters | None) -> Message:
     if not isinstance(facet, (Facet, Ranges)):
         raise InvalidArgument(f"a facet is a column, a `Facet` or `Ranges`, not {shown(given)}")
     message = term(facet.column, "time_unit")
-    message["filter"] = filter_message(facet.filter, used_by([facet.filter], parameters))
+    if message.get("time_unit") == "min_max":
+        message = {"column": message["column"], "min_max": True}
+    text = None if is_blank_filter(facet.filter) else facet.filter
+    message["filter"] = filter_message(text, used_by([text], parameters))
     if isinstance(facet, Facet):
         if facet.limit == 0:
             raise InvalidArgument("the `limit` of a facet cannot be 0")
@@ -48,6 +55,9 @@ def _value(bound: Message) -> Message:
 def facet_counts(counts: Message, schema: Schema) -> dict[Any, int]:
     """A range is a pair of bounds, with None for an open end."""
     kind = schema.scalars.get(counts["column"], {}).get("type")
+
+    if counts["min"]:
+        return {end: from_message(counts[end], kind) for end in ("min", "max")}
 
     def key(found: Message) -> object:
         if found["value"]:

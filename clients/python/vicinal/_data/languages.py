@@ -38,6 +38,18 @@ CODES = {
     "yiddish": "yi yid",
 }
 
+# Those of them that have usual stop words.
+WITH_STOP_WORDS = (
+    "arabic basque catalan danish dutch english finnish french german greek hungarian indonesian "
+    "italian nepali norwegian portuguese romanian russian spanish swedish tamil turkish"
+)
+
+
+def usual_stop_words(language: object) -> str | None:
+    """Returns the language's name, or None if the server has no stop words for it."""
+    name = language_name(language)
+    return name if name in WITH_STOP_WORDS.split() else None
+
 
 def language_name(given: object) -> str:
     """Returns the name for a code. The server judges all other words."""

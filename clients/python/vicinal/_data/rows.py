@@ -238,7 +238,10 @@ class Hits(Rows):
 
     @property
     def total(self) -> int | None:
-        """With `total=True` or facets, the rows that the words match and that vectors hand up."""
+        """With `total=True` or facets, the rows that the words match and that vectors hand up.
+
+        With `count_groups=True`, the number of their groups.
+        """
         return matches["total"] if (matches := self._batch["matches"]) else None
 
     @property
@@ -250,6 +253,7 @@ class Hits(Rows):
     def facets(self) -> dict[str, dict[Any, int]]:
         """For each facet's column, the matches of each value, or of each `(lower, upper)`.
 
+        A `min_max` has the keys "min" and "max" instead, or none if no match has a value.
         A second facet of one column has a `_` behind its name.
         """
         found: dict[str, dict[Any, int]] = {}

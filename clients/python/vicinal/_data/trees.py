@@ -9,6 +9,7 @@ from typing import Any
 from ..errors import InvalidArgument
 from ..query import Diverse, Formula, Fuse, Nearest, Recommend, Rerank, Stage, Text
 from ..types import Message, SearchOptions
+from .embedder import is_blank
 from .encoding import checked_ids, ids_message, key_message, numbers, vectors_message
 from .multi import checked_matrix, multi_message
 from .schema import Schema
@@ -27,11 +28,15 @@ def is_tree(vector: object) -> bool:
 
 def top_stage(vector: object, text: str | None, options: SearchOptions) -> Stage:
     weight, depth, model = options.get("text_weight"), options.get("depth"), options.get("rerank")
+    is_untouched = all(it is None or isinstance(it, str) and is_blank(it) for it in (vector, text))
+    if is_untouched and has_page(options):
+        # No model is asked about nothing.
+        return Text("")
     given = [name for name in ("fuse", "text_weight") if options.get(name) is not None]
     if given and (vector is None or text is None):
         raise InvalidArgument(f"`{given[0]}` goes with both a vector and `text`")
-    if vector is None and (text is not None or has_page(options)):
-        stage: Stage = Text(text or "")
+    if vector is None and text is not None:
+        stage: Stage = Text(text)
     else:
         stage = vector if isinstance(vector, Stage) else Nearest(vector)
         if text is not None:
@@ -51,7 +56,7 @@ def top_stage(vector: object, text: str | None, options: SearchOptions) -> Stage
 
 def has_page(options: SearchOptions) -> bool:
     """Whether the matches are counted or ordered."""
-    return bool(options.get("total") or options.get("facets") or options.get("order_by"))
+    return any(options.get(name) for name in ("total", "facets", "count_groups", "order_by"))
 
 
 def stage_filters(stage: Stage) -> list[object]:

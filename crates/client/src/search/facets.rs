@@ -35,6 +35,7 @@ pub struct FacetCounts {
     pub values: Vec<FacetValue>,
     /// How many there are in all.
     pub value_count: u64,
+    min_max: Option<[proto::Value; 2]>,
 }
 
 /// A value or a range.
@@ -57,6 +58,13 @@ impl Facet {
     pub fn ranges(mut self, bounds: impl IntoIterator<Item = ScalarValue>) -> Self {
         self.message.bounds =
             bounds.into_iter().map(|bound| convert::current(&v1::Value::from(bound))).collect();
+        self
+    }
+
+    /// Asks for the [least and the greatest](FacetCounts::min_max) number or timestamp, and for no counts.
+    #[must_use]
+    pub fn min_max(mut self) -> Self {
+        self.message.min_max = true;
         self
     }
 
@@ -95,6 +103,13 @@ impl<T: Into<String>> From<T> for Facet {
     }
 }
 
+impl FacetCounts {
+    /// The least and the greatest value, if they were [asked for](Facet::min_max) and a match has one.
+    pub fn min_max(&self) -> Option<[Value<'_>; 2]> {
+        self.min_max.as_ref().map(|ends| ends.each_ref().map(Value::of))
+    }
+}
+
 impl FacetValue {
     /// The value. It is null for a range.
     pub fn value(&self) -> Value<'_> {
@@ -115,10 +130,11 @@ pub(super) fn read(proto::Matches { total, is_bounded, facets }: proto::Matches)
         value,
         range: [lower, upper],
     };
-    let facet = |proto::FacetCounts { column, values, value_count }| FacetCounts {
+    let facet = |proto::FacetCounts { column, values, value_count, min, max }| FacetCounts {
         column,
         values: values.into_iter().map(value).collect(),
         value_count,
+        min_max: min.zip(max).map(<[_; 2]>::from),
     };
     Matches { total, is_bounded, facets: facets.into_iter().map(facet).collect() }
 }
@@ -130,6 +146,13 @@ macro_rules! page_options {
             #[must_use]
             pub fn total(mut self) -> Self {
                 self.message.total = true;
+                self
+            }
+
+            /// Asks for the total, and lets it and the facets count the groups of `group_by`.
+            #[must_use]
+            pub fn count_groups(mut self) -> Self {
+                self.message.count_groups = true;
                 self
             }
 

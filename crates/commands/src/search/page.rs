@@ -17,13 +17,18 @@ pub(super) struct PageArgs {
     #[arg(long, help_heading = PAGE)]
     total: bool,
 
-    /// Count them by a column or a path, by `month(created)`, or by ranges as in `price:10,50`. May be repeated.
+    /// Count them by a column or a path, by `month(created)`, or by ranges as in `price:10,50`.
+    /// `min_max(price)` gives the least and the greatest value. May be repeated.
     #[arg(long, value_name = "COLUMN[:BOUNDS]", value_parser = facet, help_heading = PAGE)]
     facet: Vec<Facet>,
 
     /// The most values of a facet. Default: 10.
     #[arg(long, value_name = "N", requires = "facet", help_heading = PAGE)]
     facet_limit: Option<u32>,
+
+    /// Let the total and the facets count the groups of --group-by, and not rows.
+    #[arg(long, requires = "group_by", help_heading = PAGE)]
+    count_groups: bool,
 
     /// Order all matches by this key, such as price, -published or score. May be repeated. An empty --text then
     /// matches all rows.
@@ -34,16 +39,16 @@ pub(super) struct PageArgs {
 fn facet(text: &str) -> Result<Facet, String> {
     let (column, bounds) =
         text.split_once(':').map_or((text, None), |(column, bounds)| (column, Some(bounds)));
-    let by = vicinal_forms::group_column(column).map_err(|error| error.to_string())?;
+    let by = vicinal_forms::facet_column(column).map_err(|error| error.to_string())?;
     let bound = |text: &str| {
         let number =
             text.parse().map(ScalarValue::Int).or_else(|_| text.parse().map(ScalarValue::Float));
         number.unwrap_or_else(|_| ScalarValue::Text(text.to_owned()))
     };
     let bounds = bounds.into_iter().flat_map(|bounds| bounds.split(',')).map(str::trim).map(bound);
-    Ok(Facet::new(by.column)
-        .time_unit(proto::TimeUnit::try_from(by.time_unit).unwrap_or_default())
-        .ranges(bounds))
+    let unit = proto::TimeUnit::try_from(by.time_unit).unwrap_or_default();
+    let facet = Facet::new(by.column).time_unit(unit).ranges(bounds);
+    Ok(if by.min_max { facet.min_max() } else { facet })
 }
 
 impl PageArgs {
@@ -53,6 +58,7 @@ impl PageArgs {
         filter: &FilterArgs,
     ) -> Result<Search<OneTree>, Failure> {
         search = if self.total { search.total() } else { search };
+        search = if self.count_groups { search.count_groups() } else { search };
         search = self.facet.iter().fold(search, |search, facet| {
             search.facet(facet.clone().limit(self.facet_limit.unwrap_or(0)))
         });
@@ -80,18 +86,8 @@ pub(super) async fn print(
         scalar.is_some_and(|of| of.item().map_or(of, |item| item.scalar()) == ScalarType::Timestamp)
     };
     if form == output::Form::Json {
-        let facet = |facet: &FacetCounts| {
-            let value = |of: &FacetValue| match of.range() {
-                Some(ends) => {
-                    json!({ "range": ends.map(|end| output::value_json(&typed(end, is_time(facet)))), "count": of.rows })
-                }
-                None => {
-                    json!({ "value": output::value_json(&typed(of.value(), is_time(facet))), "count": of.rows })
-                }
-            };
-            json!({ "column": facet.column, "values": Vec::from_iter(facet.values.iter().map(value)), "value_count": facet.value_count })
-        };
-        let facets = Vec::from_iter(matches.facets.iter().map(facet));
+        let facets =
+            Vec::from_iter(matches.facets.iter().map(|facet| facet_json(facet, is_time(facet))));
         return output::json(
             &json!({ "total": matches.total, "total_is_bounded": matches.is_bounded, "facets": facets }),
         );
@@ -100,8 +96,13 @@ pub(super) async fn print(
         if matches.is_bounded { "; a vector matches only the rows within its depth" } else { "" };
     output::line(format_args!("\n{} matches{bounded}", output::count(matches.total)))?;
     for facet in &matches.facets {
-        let mut grid = Grid::new(&[(&facet.column, Align::Left), ("matches", Align::Right)]);
         let cell = |value| output::cell(&typed(value, is_time(facet)));
+        if let Some(ends) = facet.min_max() {
+            let [least, greatest] = ends.map(cell);
+            output::line(format_args!("\n{}: from {least} to {greatest}", facet.column))?;
+            continue;
+        }
+        let mut grid = Grid::new(&[(&facet.column, Align::Left), ("matches", Align::Right)]);
         for of in &facet.values {
             let name = match of.range() {
                 None => cell(of.value()),
@@ -118,6 +119,22 @@ pub(super) async fn print(
         }
     }
     Ok(())
+}
+
+fn facet_json(facet: &FacetCounts, is_time: bool) -> serde_json::Value {
+    let value = |of: &FacetValue| match of.range() {
+        Some(ends) => {
+            json!({ "range": ends.map(|end| output::value_json(&typed(end, is_time))), "count": of.rows })
+        }
+        None => {
+            json!({ "value": output::value_json(&typed(of.value(), is_time)), "count": of.rows })
+        }
+    };
+    let mut counts = json!({ "column": facet.column, "values": Vec::from_iter(facet.values.iter().map(value)), "value_count": facet.value_count });
+    for (key, end) in ["min", "max"].into_iter().zip(facet.min_max().into_iter().flatten()) {
+        counts[key] = output::value_json(&typed(end, is_time));
+    }
+    counts
 }
 
 fn typed(value: Value<'_>, is_time: bool) -> Value<'_> {

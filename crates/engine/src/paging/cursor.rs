@@ -23,6 +23,9 @@ pub(crate) const BY_KEYS: u8 = 5;
 /// First byte of a cursor of the feed, which has no name.
 pub(crate) const BY_CHANGE: u8 = 6;
 
+/// First byte of a cursor of the kind [`BY_KEYS`] that also says which words get no typos.
+pub(crate) const WITH_FOUND_WORDS: u8 = 7;
+
 /// The first byte of a name with a key.
 const KEYED: u8 = 2;
 

@@ -21,7 +21,20 @@ impl<'a> Scalar<'a> {
 
     /// The same, or the JSON column of a path.
     pub(crate) fn or_path(schema: &'a Schema, name: &str) -> Result<(Self, Option<JsonPath>)> {
-        let path = schema.column(name).is_none().then(|| JsonPath::named(schema, name)).transpose();
+        Self::or_path_by(schema, name, JsonPath::named)
+    }
+
+    /// The same for a facet, whose path may go through every item of an array.
+    pub(crate) fn of_facet(schema: &'a Schema, name: &str) -> Result<(Self, Option<JsonPath>)> {
+        Self::or_path_by(schema, name, JsonPath::named_with_items)
+    }
+
+    fn or_path_by(
+        schema: &'a Schema,
+        name: &str,
+        read: impl Fn(&'a Schema, &str) -> Result<Option<(&'a Column, JsonPath)>, String>,
+    ) -> Result<(Self, Option<JsonPath>)> {
+        let path = schema.column(name).is_none().then(|| read(schema, name)).transpose();
         match path.map_err(Error::invalid)?.flatten() {
             Some((column, path)) => Ok((Self::named(schema, &column.name)?, Some(path))),
             None => Ok((Self::named(schema, name)?, None)),

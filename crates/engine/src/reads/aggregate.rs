@@ -1,5 +1,6 @@
 //! Aggregates over groups of rows, computed exactly in one pass over the rows that pass a filter.
 
+mod extremes;
 mod groups;
 mod keys;
 mod members;
@@ -7,7 +8,8 @@ mod parts;
 mod steps;
 mod tally;
 
-pub(crate) use keys::KeyColumn;
+pub(crate) use extremes::Extremes;
+pub(crate) use keys::{KeyColumn, as_written};
 pub(crate) use steps::row_steps;
 
 use super::Reading;

@@ -12,6 +12,8 @@ pub struct ResultPage {
     pub total: bool,
     /// What they are counted by.
     pub facets: Vec<Facet>,
+    /// Whether the total and the facets count the groups of `group_by`, and not rows. It implies the total.
+    pub counts_groups: bool,
     /// The keys that order all matches, in the place of their scores.
     pub order: Vec<RowFilter>,
     /// The length of snippets; 0 for none.
@@ -29,6 +31,8 @@ pub struct Facet {
     pub limit: usize,
     /// Which come first.
     pub order: GroupOrder,
+    /// Whether only the least and the greatest number are wanted, and no counts.
+    pub is_min_max: bool,
     /// Holds for the hits, the total and the other facets.
     pub filter: Option<RowFilter>,
 }
@@ -49,10 +53,12 @@ pub struct Matches {
 pub struct FacetCounts {
     /// Its column or path.
     pub column: String,
-    /// The first values or all ranges, each with its matches.
+    /// The first values and those that its filter names, or all ranges, each with its matches.
     pub values: Vec<(FacetValue, u64)>,
     /// How many there are in all.
     pub value_count: u64,
+    /// The least and the greatest number, if they were asked for and a match has one.
+    pub min_max: Option<[ScalarValue; 2]>,
 }
 
 /// What the matches of one count have in common.
@@ -67,6 +73,11 @@ pub enum FacetValue {
 impl ResultPage {
     /// Whether the matches are counted.
     pub fn counts(&self) -> bool {
-        self.total || !self.facets.is_empty()
+        self.total || self.counts_groups || !self.facets.is_empty()
+    }
+
+    /// Whether all matches are counted or ordered, and not only the best are found.
+    pub fn has_all_matches(&self) -> bool {
+        self.counts() || !self.order.is_empty()
     }
 }

@@ -10,11 +10,14 @@
 //! | … | the name of that row |
 //!
 //! Numbers are little-endian. With the statistics of the first page, writes shift no score.
+//!
+//! If some words of the first page got no typos, all this stands behind [`WITH_FOUND_WORDS`], the number of
+//! words (4 bytes), and a byte for each that says whether rows had it.
 
 use vicinal_postings::Statistics;
 use vicinal_segment::RowName;
 
-use crate::paging::cursor::{BY_KEYS, decode_name, encode_name};
+use crate::paging::cursor::{BY_KEYS, WITH_FOUND_WORDS, decode_name, encode_name};
 
 /// Where a page ended.
 pub(super) struct Cursor {
@@ -40,6 +43,21 @@ impl Cursor {
         }
         encode_name(self.id.borrowed(), &mut bytes);
         bytes
+    }
+
+    /// Puts before an encoded cursor which words rows had.
+    pub(super) fn with_found_words(is_found: &[bool], cursor: Vec<u8>) -> Vec<u8> {
+        let count = u32::try_from(is_found.len()).expect("a query has few words");
+        let start = [WITH_FOUND_WORDS].into_iter().chain(count.to_le_bytes());
+        start.chain(is_found.iter().copied().map(u8::from)).chain(cursor).collect()
+    }
+
+    /// The reverse of that. None for a cursor without such a start.
+    pub(super) fn take_found_words(bytes: &mut &[u8]) -> Option<Vec<bool>> {
+        let (count, rest) = bytes.strip_prefix(&[WITH_FOUND_WORDS])?.split_first_chunk()?;
+        let (is_found, cursor) = rest.split_at_checked(u32::from_le_bytes(*count) as usize)?;
+        *bytes = Some(cursor).filter(|cursor| !cursor.is_empty())?;
+        Some(is_found.iter().map(|byte| *byte != 0).collect())
     }
 
     /// The hash of the search that a cursor is of.

@@ -2,12 +2,14 @@
 
 mod checked;
 mod checks;
+mod chosen;
 mod examples;
 mod levels;
 mod page;
 mod paging;
 mod rerank;
 mod shaping;
+mod text;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -25,6 +27,9 @@ use vicinal_types::{Error, IdType, Ids, Nearer, Result, RowId, Schema, TenantKey
 use self::checks::{check_across_tenants, check_common, request_bytes};
 use self::examples::name_examples;
 use self::levels::fit_to_level;
+use self::page::PageRules;
+use self::rerank::FirstPass;
+use self::text::Typed;
 use super::cursor::Cursor;
 use super::format::{Row, Task};
 use crate::handle::CollectionHandle;
@@ -33,10 +38,11 @@ use crate::request::{Collection, Search};
 use crate::resources::sights::only_key;
 use crate::search::Grouping;
 
-pub(super) use checked::{Action, Checked, Role, Text};
+pub(super) use checked::{Action, Checked, Ticks};
 pub(super) use examples::{Examples, Given, check_example_bytes};
 pub(super) use page::{CheckedFacet, Sources};
 pub(super) use shaping::{Diverse, Formula, Order};
+pub(super) use text::{Role, Text};
 
 /// The rows that a stage hands up, unless k is more.
 const DEPTH: usize = 100;
@@ -53,6 +59,9 @@ pub(super) struct Forest {
     pub(super) highlight: bool,
     /// The length of snippets, and the columns in which a hit without highlights has one.
     pub(super) snippets: Option<(usize, Vec<String>)>,
+    pub(super) rules: PageRules,
+    /// Set if it only finds the rows that a reranker is to score.
+    pub(super) first_pass: Option<FirstPass>,
     /// None unless the matches are counted.
     pub(super) facets: Option<Vec<CheckedFacet>>,
     /// Where the matches of each tree come from.
@@ -77,6 +86,8 @@ pub(super) struct Forest {
     pub(super) memory: SearchMemory,
     /// The orders so far, which the trees share. They differ in the direction of their scores.
     orders: Vec<Arc<Order>>,
+    /// The numbers of the facets' filters.
+    ticks: Vec<usize>,
     /// The number of the request's filter together with those of all facets, once a tree has needed it.
     chosen: Option<usize>,
     /// Those of the text indexes that stages search.
@@ -107,7 +118,6 @@ struct Above<'a> {
 struct Known<'a> {
     /// The number of a text's scope.
     scope: usize,
-    loose: usize,
     /// The first of all stages below it.
     first: usize,
     inputs: &'a [usize],
@@ -121,13 +131,14 @@ impl Forest {
         memory: SearchMemory,
     ) -> Result<Self> {
         let schema = &collection.spec.schema;
+        let level = handle.engine.catalogue().level_in_force();
+        let rules = PageRules::new(&mut search, level);
         check_common(schema, &search)?;
         memory.take(request_bytes(&search))?;
-        let level = handle.engine.catalogue().level_in_force();
         let sent = paging::Sent::new(&search, level);
         fit_to_level(&mut search, level)?;
-        let TreeSearch { trees, mut common, highlight, page, explain } =
-            rerank::prepared(schema, search, &memory)?;
+        let first_pass = rerank::prepare(schema, &mut search, rules.is_whole, &memory)?;
+        let TreeSearch { trees, mut common, highlight, page, explain } = search;
         let (resources, keys) = (handle.resources(), handle.fixed_keys(common.filter.as_ref()));
         let tenant = only_key(keys.as_deref()).cloned();
         if tenant.is_none() {
@@ -141,7 +152,10 @@ impl Forest {
             highlight: highlight || page.snippet_characters > 0,
             snippets: (page.snippet_characters > 0)
                 .then(|| (page.snippet_characters, rerank::text_columns(schema, &trees[0]))),
+            rules,
+            first_pass,
             facets: None,
+            ticks: Vec::new(),
             sources: Vec::new(),
             explain,
             filters,
@@ -187,7 +201,7 @@ impl Forest {
         let hash = |seed, (word, _): (&str, _)| {
             xxhash_rust::xxh3::xxh3_64_with_seed(word.as_bytes(), seed)
         };
-        Some(text.query.words().fold(recipe.id.0.into(), hash))
+        Some(text.query().words().fold(recipe.id.0.into(), hash))
     }
 
     /// Where the last page ended.
@@ -198,6 +212,11 @@ impl Forest {
     /// Whether the answer has more of a hit than its id and its scores.
     pub(super) fn fetches(&self) -> bool {
         self.explain.is_none() && (self.highlight || !self.common.columns.is_empty())
+    }
+
+    /// Whether the answer has rows. The counts alone need none, unless a reranker's scores decide them.
+    pub(super) fn has_hits(&self) -> bool {
+        self.rules.has_hits || self.first_pass.is_some_and(|pass| pass.decides_matches)
     }
 
     /// The ids of some rows. One of the other type is left out.
@@ -260,11 +279,15 @@ impl Forest {
                 "both the search and its top stage have a radius; give one",
             ));
         }
-        let (first, top) = (self.stages.len(), Stage { radius: radius.or(top.radius), ..top });
+        let first = self.stages.len();
         let is_blank = matches!(&top.kind, StageKind::Text { text, .. } if text.trim().is_empty());
+        // A blank text that matches all rows has no scores to bound.
+        let matches_all = is_blank && top.inputs.is_empty() && self.rules.spares_words;
+        let top = Stage { radius: radius.or(top.radius).filter(|_| !matches_all), ..top };
         let above = Above { schema, filter, loose, depth, grows: top.depth == 0 };
         let mut at = self.add(top, above)?;
         let sources = self.sources_below(at);
+        self.plan_ticks(first, &sources);
         if !order.is_empty() || is_blank && self.facets.is_some() {
             at = self.add_order(schema, order, is_blank && sources.texts == [at])?;
         }
@@ -272,11 +295,14 @@ impl Forest {
             self.stages[at].inputs.iter().map(|input| self.stages[*input].depth).sum();
         let top = &mut self.stages[at];
         (top.is_top, top.is_shown) = (true, !top.name.is_empty());
-        top.grows = top.is_order() && self.grouping.is_some();
+        let is_sifted = top.ticks == Ticks::Sift;
+        let is_reranker = matches!(top.action, Action::Rerank(_));
+        top.grows = (top.is_order() || is_sifted && !is_reranker) && self.grouping.is_some();
         // One row more than a page says whether another follows.
         let needed = (k + offset) * size + usize::from(self.common.cursor.is_some());
         top.depth = match self.grouping {
             Some(_) if top.is_order() => needed.max(depth),
+            Some(_) if is_sifted => depth.max(k * size).max(of_inputs),
             Some(_) if of_inputs > 0 => of_inputs,
             // The counts should not change from page to page.
             None if self.facets.is_some() && sources.handed == [at] => needed.max(depth),
@@ -304,15 +330,21 @@ impl Forest {
         let has_facets = above.filter != above.loose;
         let filter =
             if has_facets { self.filter_of(&stage, above.schema, above.filter)?[0] } else { loose };
-        let Stage { mut kind, inputs, filter: _, depth, name, weight, radius } = stage;
+        let Stage { mut kind, mut inputs, filter: _, depth, name, weight, radius } = stage;
         let (depth, grows) = if depth == 0 { (above.depth, above.grows) } else { (depth, false) };
         let mut below = Above { filter, loose, ..above };
-        if let StageKind::Rerank(_) = kind {
-            below.depth = DEPTH.max(depth);
+        let mut widens_input = false;
+        if let (StageKind::Rerank(_), [input]) = (&kind, &mut inputs[..]) {
+            (below.depth, below.grows) = (DEPTH.max(depth), self.rules.is_whole);
+            widens_input = below.grows && input.depth == 0;
+            input.depth = if input.depth == 0 { depth } else { depth.min(input.depth) };
         }
-        below.grows &= !matches!(kind, StageKind::Rerank(_) | StageKind::Diverse(..));
+        below.grows &= !matches!(kind, StageKind::Diverse(..));
         let inputs: Vec<_> =
             inputs.into_iter().map(|input| self.add(input, below)).collect::<Result<_>>()?;
+        if widens_input {
+            self.stages[inputs[0]].grows = true;
+        }
         inputs
             .iter()
             .for_each(|input| self.stages[*input].is_fused = matches!(kind, StageKind::Fuse(_)));
@@ -323,8 +355,7 @@ impl Forest {
             check_example_bytes(self.example_bytes)?;
             (examples, kind) = (Some(Box::new(checked)), search);
         }
-        let action =
-            self.action(kind, above.schema, Known { scope, loose, first, inputs: &inputs })?;
+        let action = self.action(kind, above.schema, Known { scope, first, inputs: &inputs })?;
         self.memory.take(size_of::<Checked>() + action.memory_bytes())?;
         self.memory.check_time()?;
         self.stages.push(Checked {
@@ -332,8 +363,11 @@ impl Forest {
             examples,
             inputs,
             filter,
+            loose,
+            ticks: Ticks::Hold,
             depth,
             grows,
+            grows_for: None,
             is_fused: false,
             name,
             weight,
@@ -363,11 +397,10 @@ impl Forest {
                     .map_err(Error::invalid)?;
                 let bm25 = Bm25::new(index.k1, index.b).expect("the schema is checked");
                 let words_min = words_min.max(query.units().len() * percent_min / 100);
-                let Known { scope, loose, .. } = known;
-                Action::Text(
-                    recipe,
-                    Box::new(Text { query, bm25, words_min, scope, loose, role: Role::Ranks }),
-                )
+                let typed = Typed::new(text, reading, &query);
+                let scope = known.scope;
+                let text = Text { asked: query, typed, bm25, words_min, scope, role: Role::Ranks };
+                Action::Text(recipe, Box::new(text))
             }
             StageKind::Rerank(rerank) => {
                 let named = |(name, score): (RowName, f32)| match name {

@@ -34,6 +34,20 @@ pub(super) struct Task {
     /// Between nodes: the number of the stage's text index, and a hash of its words. Both change by the catalogue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) words: Option<u64>,
+    /// Whether the stage finds single rows, and without the filters of the facets.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_loose: bool,
+    /// For the texts of the stage's tree in which some words get no typos.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) found_words: Vec<FoundWords>,
+}
+
+/// Says which words of a text the caller's rows have.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct FoundWords {
+    pub(super) stage: usize,
+    /// One for each word of the text as it reads without typos.
+    pub(super) is_found: Vec<bool>,
 }
 
 /// A row gets its best score with a positive vector, unless a negative one is nearer.
@@ -44,7 +58,7 @@ pub(super) struct Queries {
 }
 
 /// A dense vector or a list of them in the element type of their column, or the indexes and values
-/// of a sparse one in turn. Numbers are little-endian.
+/// of a sparse one in turn, or hashes. Numbers are little-endian.
 #[derive(Clone, Debug)]
 pub(super) struct Packed(pub(super) Bytes);
 
@@ -77,6 +91,14 @@ pub(super) enum Work {
     Tally,
     /// Counts those of the task's rows that they do not match.
     TallyRows,
+    /// Counts the words as they are typed, to see which of them need typos.
+    Spell,
+    /// Keeps the rows that pass the filters of the facets.
+    Sift,
+    /// Finds more of the rows that a text matches, to follow the ranked ones. Parts get it as `Find`.
+    Rest,
+    /// Says which groups the rows that follow are in. Parts get it as `Group`.
+    GroupRest,
 }
 
 /// Some matches of a tree.
@@ -85,6 +107,16 @@ pub(super) struct Tally {
     pub(super) total: u64,
     /// For each facet its values with their rows, and how many more it has that cannot be among the first.
     pub(super) facets: Vec<(Vec<(ScalarValue, u64)>, usize)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) groups: Option<TalliedGroups>,
+}
+
+/// The groups of those matches, each as a hash of its key. A group may have rows in several parts.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct TalliedGroups {
+    pub(super) total: Packed,
+    /// For each value of each facet.
+    pub(super) facets: Vec<Vec<Packed>>,
 }
 
 /// The outcome of a task in one part.
@@ -160,7 +192,30 @@ impl Task {
 impl Work {
     /// Whether it needs only the segments of the task's rows.
     pub(super) fn is_by_id(self) -> bool {
-        !matches!(self, Self::Count | Self::Find | Self::Refill | Self::Order | Self::Tally)
+        self.turn() != 1
+    }
+
+    /// What parts are asked to do for it.
+    pub(super) fn sent(self) -> Self {
+        match self {
+            Self::Tie => Self::Score,
+            Self::Rest => Self::Find,
+            Self::GroupRest => Self::Group,
+            Self::Look
+            | Self::Count
+            | Self::Find
+            | Self::Refill
+            | Self::Score
+            | Self::Vectors
+            | Self::Group
+            | Self::Fetch
+            | Self::Judge
+            | Self::Order
+            | Self::Tally
+            | Self::TallyRows
+            | Self::Spell
+            | Self::Sift => self,
+        }
     }
 
     /// A round has only works of one turn, the lowest that is due. A part takes the view of a round
@@ -168,10 +223,21 @@ impl Work {
     pub(super) fn turn(self) -> u8 {
         match self {
             Self::Look => 0,
-            Self::Count | Self::Find | Self::Refill | Self::Order | Self::Tally => 1,
-            Self::Score | Self::Tie | Self::TallyRows | Self::Group | Self::Fetch | Self::Judge => {
-                2
-            }
+            Self::Spell
+            | Self::Count
+            | Self::Find
+            | Self::Refill
+            | Self::Order
+            | Self::Tally
+            | Self::Rest => 1,
+            Self::Score
+            | Self::Tie
+            | Self::TallyRows
+            | Self::Sift
+            | Self::Group
+            | Self::GroupRest
+            | Self::Fetch
+            | Self::Judge => 2,
             Self::Vectors => 3,
         }
     }
@@ -233,6 +299,14 @@ impl Packed {
     pub(super) fn pairs(&self) -> impl Iterator<Item = (u32, f32)> {
         let pairs = self.0.as_chunks::<4>().0.as_chunks::<2>().0.iter();
         pairs.map(|[index, value]| (u32::from_le_bytes(*index), f32::from_le_bytes(*value)))
+    }
+
+    pub(super) fn of_hashes(hashes: &[u64]) -> Self {
+        Self(hashes.iter().flat_map(|hash| hash.to_le_bytes()).collect())
+    }
+
+    pub(super) fn hashes(&self) -> impl Iterator<Item = u64> {
+        self.0.as_chunks().0.iter().map(|bytes| u64::from_le_bytes(*bytes))
     }
 
     pub(super) fn sparse(&self) -> Result<SparseVector> {

@@ -10,6 +10,7 @@ mod matches;
 mod multi;
 mod order;
 mod places;
+mod tally;
 mod tenants;
 mod vectors;
 
@@ -27,7 +28,7 @@ use vicinal_tier::Fetcher;
 use vicinal_types::{Bitmap, Cancel, Error, ErrorKind, Ids, Phase, Result, RowBatch, TenantKey};
 
 use super::forest::{Action, Checked, Forest, NO_FILTER};
-use super::format::{self, Place, Reply, Row, Task, Work};
+use super::format::{self, FoundWords, Place, Reply, Row, Task, Work};
 use super::sizes::{name_bytes, text_bytes};
 use crate::catalogue::LiveCollection;
 use crate::handle::CollectionHandle;
@@ -238,6 +239,12 @@ impl<'a> Attempt<'a> {
                 "the collection's tier changed during the search; try again",
             ));
         }
+        for FoundWords { stage, is_found } in tasks.iter().flat_map(|task| &task.found_words) {
+            let text = part.forest.stages.get(*stage).and_then(Checked::text);
+            let (recipe, text) = text.ok_or_else(format::unfit)?;
+            text.spare(recipe, is_found, &part.forest.memory)?;
+            part.forest.memory.check_time()?;
+        }
         if tasks.first().is_some_and(|task| task.work == Work::Fetch) {
             return self.fetch(view, tasks).inspect(|_| part.lap(Phase::Columns));
         }
@@ -336,7 +343,7 @@ fn least_size(value: &FacetValue) -> Size {
 impl Job<'_> {
     fn run(&self) -> Result<Reply> {
         match self.task.work {
-            Work::Count => self.count(),
+            Work::Count | Work::Spell => self.count(),
             Work::Find | Work::Refill => self.search(None),
             Work::Score => self.search(Some(self.among()?)),
             Work::Judge => {
@@ -350,9 +357,15 @@ impl Job<'_> {
                 self.give_keys(&mut rows)?;
                 Ok(Reply { rows, ..Reply::default() })
             }
+            Work::Sift => {
+                let rows = self.passing_rows()?.into_iter().map(|(row, _)| row.clone()).collect();
+                Ok(Reply { rows, ..Reply::default() })
+            }
             Work::Order => self.search(None),
             Work::Tally | Work::TallyRows => self.tally(),
-            Work::Look | Work::Vectors | Work::Fetch | Work::Tie => Err(format::unfit()),
+            Work::Look | Work::Vectors | Work::Fetch | Work::Tie | Work::Rest | Work::GroupRest => {
+                Err(format::unfit())
+            }
         }
     }
 
@@ -371,7 +384,13 @@ impl Job<'_> {
 
     /// Whether the task wants groups and not rows.
     fn is_grouped(&self) -> bool {
-        self.stage.is_top && self.part.forest.grouping.is_some() && !self.task.work.is_by_id()
+        let Task { work, is_loose, .. } = self.task;
+        self.stage.is_top && self.part.forest.grouping.is_some() && !work.is_by_id() && !is_loose
+    }
+
+    /// The number of the filter that the task's rows must pass.
+    fn filter(&self) -> usize {
+        if self.task.is_loose { self.stage.loose } else { self.stage.filter }
     }
 
     fn is_only_planned(&self) -> bool {
@@ -414,7 +433,7 @@ impl Job<'_> {
         let is_known = self.task.work == Work::Score
             && !self.stage.inputs.is_empty()
             && Arc::ptr_eq(self.view, &self.part.view);
-        let filter = self.part.filters[self.stage.filter].as_ref().filter(|_| !is_known);
+        let filter = self.part.filters[self.filter()].as_ref().filter(|_| !is_known);
         let passing = filter
             .map(|filter| self.part.passing_places(filter, self.view, &places))
             .transpose()?;

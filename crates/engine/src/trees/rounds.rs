@@ -8,6 +8,10 @@ mod examples;
 mod formula;
 mod groups;
 mod page;
+mod rerank;
+mod rest;
+mod sift;
+mod tasks;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -18,7 +22,9 @@ use vicinal_storage::Bug;
 use vicinal_types::Result;
 use vicinal_types::limits::ROUND_VECTOR_BYTES_MAX;
 
-use super::forest::{Action, Checked, Forest, Role};
+use self::rest::Rest;
+use self::sift::Sifting;
+use super::forest::{Action, Checked, Forest, Role, Ticks};
 use super::format::{self, Queries, Reply, Row, Tally, Task, Terms, Work};
 use super::fusion::fuse;
 use super::sizes::{plans_bytes, rows_bytes, tallies_bytes};
@@ -41,7 +47,7 @@ pub struct Rounds {
     held: Vec<SearchMemory>,
     /// That of the tasks of the round that is under way, and after the last one that of the answer.
     memory: SearchMemory,
-    /// For each tree, the factor of the depths that grow.
+    /// For each stage, the factor by which its depth has grown.
     factors: Vec<usize>,
     /// The tasks of the round that is under way.
     asked: Vec<(usize, Work)>,
@@ -57,6 +63,12 @@ struct State {
     statistics: Statistics,
     /// Best first.
     rows: Vec<Row>,
+    /// Rows that may follow the ranked ones: those of a fusion beyond its depth, or the first of a text. For a
+    /// top stage, all that wait for their groups.
+    beyond: Vec<Row>,
+    /// Of a top stage whose ranked rows do not fill the page.
+    rest: Option<Rest>,
+    sifting: Sifting,
     /// Hits whose columns could not be fetched.
     gone: HashSet<RowName>,
     segments: Vec<StageSegment>,
@@ -83,7 +95,7 @@ impl Rounds {
         let held = (0..forest.stages.len()).map(empty).collect::<Result<_>>()?;
         let memory = forest.memory.another();
         let states = forest.stages.iter().map(|stage| State::new(&forest, stage)).collect();
-        let factors = vec![1; forest.trees.len()];
+        let factors = vec![1; forest.stages.len()];
         Ok(Self {
             forest,
             states,
@@ -161,6 +173,9 @@ impl Rounds {
                 }
                 self.recount(at)?;
             }
+            if stage.ticks == Ticks::Sift && self.states[at].due.is_none() {
+                self.sift(at)?;
+            }
             self.asked.extend(self.states[at].due.map(|work| (at, work)));
         }
         Ok(())
@@ -169,7 +184,7 @@ impl Rounds {
     pub(super) fn next_tasks(&mut self) -> Result<Option<Vec<Task>>> {
         self.asked.clear();
         self.note_works()?;
-        if self.asked.is_empty() && !self.is_ending && self.deepen()? {
+        while self.asked.is_empty() && !self.is_ending && (self.deepen()? || self.add_rests()?) {
             self.note_works()?;
         }
         self.put_off_later_works();
@@ -222,6 +237,7 @@ impl Rounds {
             match work {
                 Work::Look => self.take_examples(at, all.rows)?,
                 Work::Vectors => self.diversify(at, all.rows)?,
+                Work::Spell => self.take_spelled(at, &all.statistics)?,
                 Work::Count => {
                     (state.statistics, state.due) =
                         (all.statistics, first_work(&self.forest, stage))
@@ -241,7 +257,12 @@ impl Rounds {
                     all.rows.extend(state.rows.drain(..).filter(|row| !ids.contains(&row.id)));
                     self.keep(at, all.rows, work, 1);
                 }
-                Work::Group => self.keep(at, all.rows, work, 1),
+                Work::Group | Work::Sift if stage.ticks == Ticks::Sift => {
+                    self.take_sifted(at, all.rows)
+                }
+                Work::Rest => self.take_rest(at, all.rows),
+                Work::GroupRest => self.take_groups_of_rest(at, all.rows),
+                Work::Group | Work::Sift => self.keep(at, all.rows, work, 1),
                 Work::Fetch => self.note_fetched(at, &all.rows, may_begin_again)?,
                 Work::Judge => state.judged = all,
             }
@@ -253,60 +274,15 @@ impl Rounds {
         Ok(())
     }
 
-    fn task(&self, stage: usize, work: Work) -> Result<Task> {
-        let (state, checked) = (&self.states[stage], &self.forest.stages[stage]);
-        let mut rows = match (work, &self.forest.explain) {
-            (Work::Judge, Some(TreeExplain::Why(id))) => {
-                vec![Row::new(self.forest.name_of(id), 0.0, None)]
-            }
-            (Work::Count | Work::Find | Work::Judge | Work::Order | Work::Tally, _) => Vec::new(),
-            (Work::Tie, _) => self.rows_of_siblings(stage),
-            (Work::TallyRows, _) => self.handed_matches(stage).cloned().collect(),
-            (Work::Score, _) if checked.is_order() => self.rows_to_order(stage),
-            (Work::Look, _) => {
-                let names = checked.examples.iter().flat_map(|examples| examples.rows());
-                names.map(|name| Row::new(name.clone(), 0.0, None)).collect()
-            }
-            (Work::Score | Work::Vectors, _) => {
-                let inputs = checked.inputs.iter();
-                inputs.flat_map(|input| &self.states[*input].rows).cloned().collect()
-            }
-            (Work::Group, _) => state.rows.clone(),
-            // The ranks of a stage that is shown count the rows before the offset too.
-            (Work::Refill, _) if checked.is_shown => {
-                self.grouped(stage, 0)?.into_iter().map(|at| state.rows[at].clone()).collect()
-            }
-            (Work::Refill | Work::Fetch, _) => self.hits(stage)?.0.into_iter().cloned().collect(),
-        };
-        let (mut now, is_scored) =
-            (None, !matches!(work, Work::Group | Work::Fetch | Work::Tally | Work::TallyRows));
-        if is_scored && let Action::Formula(formula) = &checked.action {
-            rows = self.with_scores(formula, rows);
-            now = formula.written.expression.uses_now().then_some(self.forest.now);
+    /// Takes the typos off the words that rows have.
+    fn take_spelled(&mut self, at: usize, exact: &Statistics) -> Result<()> {
+        let (recipe, text) = self.forest.stages[at].text().ok_or_else(format::unfit)?;
+        let is_found = Vec::from_iter(exact.word_rows.iter().map(|rows| *rows > 0));
+        if is_found.contains(&true) {
+            text.spare(recipe, &is_found, &self.forest.memory)?;
         }
-        let queries = state.queries.as_ref().filter(|_| is_scored).cloned();
-        let mut statistics = &state.statistics;
-        if let Action::Order(order) = &checked.action {
-            statistics = &self.states[checked.inputs[0]].statistics;
-            now = order
-                .written
-                .iter()
-                .any(|key| key.expression.uses_now())
-                .then_some(self.forest.now);
-        }
-        let depth =
-            Some(self.asked_depth(stage, work, rows.len())).filter(|depth| *depth != checked.depth);
-        let work = if work == Work::Tie { Work::Score } else { work };
-        Ok(Task {
-            stage,
-            work,
-            statistics: statistics.clone(),
-            rows,
-            now,
-            queries,
-            depth,
-            words: None,
-        })
+        self.states[at].due = Some(Work::Count);
+        Ok(())
     }
 
     /// Keeps the best of the rows that some work has brought from so many parts.
@@ -315,7 +291,8 @@ impl Rounds {
         let (state, stage) = (&mut self.states[at], &self.forest.stages[at]);
         rows.retain(|row| stage.reaches(row.score()));
         rows.sort_unstable_by(|a, b| stage.order(a, b));
-        let groups = self.forest.common.group_by.as_ref().filter(|_| stage.is_top);
+        let is_grouped = stage.is_top && stage.ticks != Ticks::Sift;
+        let groups = self.forest.common.group_by.as_ref().filter(|_| is_grouped);
         state.due = match (groups, work) {
             (Some(_), Work::Score) => Some(Work::Group),
             // A group may have more rows in a part where it is not among the best.
@@ -323,6 +300,12 @@ impl Rounds {
             (Some(_), _) => None,
             (None, _) => {
                 state.has_cut_tie = depth::cuts_tie(stage, &rows, depth);
+                if self.forest.rules.has_rest
+                    && !stage.is_top
+                    && matches!(stage.action, Action::Fuse(_))
+                {
+                    state.beyond = rows.split_off(depth.min(rows.len()));
+                }
                 rows.truncate(depth);
                 None
             }
@@ -348,7 +331,12 @@ impl Rounds {
     fn hits(&self, top: usize) -> Result<(Vec<&Row>, Vec<HitGroup>)> {
         let (common, State { rows, gone, .. }) = (&self.forest.common, &self.states[top]);
         let is_there = |row: &&Row| !gone.contains(&row.id);
-        if common.group_by.is_none() {
+        if !self.forest.has_hits() {
+            return Ok((Vec::new(), Vec::new()));
+        } else if let Some(pass) = self.forest.first_pass.filter(|_| common.group_by.is_some()) {
+            let places = self.to_score(top, pass.rows)?.into_iter();
+            return Ok((places.map(|at| &rows[at]).filter(is_there).collect(), Vec::new()));
+        } else if common.group_by.is_none() {
             return Ok((
                 rows.iter().skip(common.offset).take(common.k).filter(is_there).collect(),
                 Vec::new(),
@@ -367,21 +355,6 @@ impl Rounds {
         for at in self.forest.trees[tree].clone() {
             self.states[at] = State::new(&self.forest, &self.forest.stages[at]);
         }
-    }
-
-    /// The rows of a reranker's input with their new scores.
-    fn reranked(&self, stage: &Checked) -> Vec<Row> {
-        let (input, rows) =
-            (&self.forest.stages[stage.inputs[0]], &self.states[stage.inputs[0]].rows);
-        let scored = |row: &Row| {
-            let score = if let Action::Rerank(Some(scores)) = &stage.action {
-                *scores.get(&row.id)?
-            } else {
-                input.merit(row.score())
-            };
-            Some(Row::new(row.id.clone(), score + 0.0, row.place))
-        };
-        rows.iter().filter_map(scored).collect()
     }
 
     /// Begins a tree anew if some of its hits were not fetched, or leaves these out.
@@ -408,6 +381,8 @@ impl State {
         let Self {
             statistics,
             rows,
+            beyond,
+            sifting,
             gone,
             segments,
             judged,
@@ -418,11 +393,14 @@ impl State {
             weighed: _,
             has_cut_tie: _,
             tallied: _,
+            rest: _,
         } = self;
         let examples = queries.iter().flat_map(|all| all.positive.iter().chain(&all.negative));
         size_of::<Self>()
             + size_of_val(&statistics.word_rows[..])
             + rows_bytes(rows)
+            + rows_bytes(beyond)
+            + rows_bytes(sifting.unsifted().unwrap_or_default())
             + gone.len() * size_of::<RowName>()
             + plans_bytes(segments)
             + (judged.memory_bytes() - size_of::<Reply>())
@@ -434,8 +412,9 @@ impl State {
         let statistics = forest.cursor().map(|cursor| cursor.statistics.clone());
         let due = if stage.examples.is_some() {
             Some(Work::Look)
-        } else if stage.text().is_some() && statistics.is_none() {
-            Some(Work::Count)
+        } else if let Some((_, text)) = stage.text().filter(|_| statistics.is_none()) {
+            let spells = forest.rules.spares_words && text.has_typos();
+            Some(if spells && text.found_words().is_none() { Work::Spell } else { Work::Count })
         } else {
             first_work(forest, stage)
         };

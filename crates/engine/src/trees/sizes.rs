@@ -19,8 +19,18 @@ const PLAN_BYTES: usize = 4 * size_of::<StageSegment>();
 
 impl Task {
     pub(super) fn memory_bytes(&self) -> usize {
-        let Self { statistics, rows, queries, stage: _, work: _, now: _, depth: _, words: _ } =
-            self;
+        let Self {
+            statistics,
+            rows,
+            queries,
+            found_words,
+            stage: _,
+            work: _,
+            now: _,
+            depth: _,
+            words: _,
+            is_loose: _,
+        } = self;
         // The vectors themselves are shared with the stage.
         let examples = |Queries { positive, negative }: &Queries| {
             size_of_val(&positive[..]) + size_of_val(&negative[..])
@@ -29,6 +39,7 @@ impl Task {
             + size_of_val(&statistics.word_rows[..])
             + rows_bytes(rows)
             + queries.as_ref().map_or(0, examples)
+            + found_words.iter().map(|of| size_of_val(of) + of.is_found.len()).sum::<usize>()
     }
 }
 
@@ -69,7 +80,9 @@ pub(super) fn plans_bytes(segments: &[StageSegment]) -> usize {
 
 pub(super) fn tallies_bytes(tallies: &[Tally]) -> usize {
     let mut bytes = size_of_val(tallies);
-    for Tally { facets, total: _ } in tallies {
+    for Tally { facets, groups, total: _ } in tallies {
+        let hashes = groups.iter().flat_map(|of| of.facets.iter().flatten().chain([&of.total]));
+        bytes += hashes.map(|packed| size_of_val(packed) + packed.0.len()).sum::<usize>();
         bytes += size_of_val(&facets[..]);
         for (values, _) in facets {
             bytes += size_of_val(&values[..]);

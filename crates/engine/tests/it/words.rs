@@ -13,3 +13,4 @@ mod requests;
 pub(crate) mod rig;
 mod shaped;
 mod shaping;
+mod shop;

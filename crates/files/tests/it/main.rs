@@ -2,6 +2,7 @@
 
 mod binary;
 mod bytes;
+mod console;
 mod csv;
 mod documents;
 mod folders;

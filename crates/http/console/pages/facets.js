@@ -56,9 +56,8 @@ function Values({ query, facet: { column, bounds, limit }, counts }) {
   const ticked = ticksOf(query, column)?.map((tick) => JSON.stringify(tick)) ?? [];
   const present = counts.values.filter((of) => of.count > 0);
   const rows = new Map(present.map((of) => [JSON.stringify(of.range?.map((end) => (end === null ? end : Number(end))) ?? String(of.value)), of.count]));
-  // The server does not count a ticked value that is beyond the limit.
   const listed = [...new Set([...rows.keys(), ...ticked])];
-  const rest = bounds ? 0 : counts.value_count - counts.values.length;
+  const rest = bounds ? 0 : counts.value_count - present.length;
   /** @param {string} tick @param {boolean} isTicked */
   const set = (tick, isTicked) => {
     const next = [...ticked.filter((other) => other !== tick), ...(isTicked ? [tick] : [])];
@@ -67,9 +66,9 @@ function Values({ query, facet: { column, bounds, limit }, counts }) {
   return listed.length > 0 && html`<fieldset>
     <legend>${column}</legend>
     ${listed.map((tick) => {
-      const [text, found] = [labelOf(JSON.parse(tick)), rows.get(tick) ?? (rest ? undefined : 0)];
+      const text = labelOf(JSON.parse(tick));
       return html`<${Check} key=${tick} checked=${ticked.includes(tick)} onValue=${(/** @type {boolean} */ is) => set(tick, is)}
-        label=${html`<span title=${text}>${text}</span> <small>${found !== undefined && count(found)}</small>`} />`;
+        label=${html`<span title=${text}>${text}</span> <small>${count(rows.get(tick) ?? 0)}</small>`} />`;
     })}
     ${limit === VALUES_MANY
       ? html`${rest > 0 && html`<small>A filter reaches ${counted(rest, "more value")}.</small>`}<a href=${linkWith({ more: "" })}>Fewer</a>`

@@ -12,6 +12,9 @@ import { isByVector } from "./search-request.js";
 /** A longer text is no title, unless its column is named like one. Prose is one only while it fits a line. */
 const [TITLE_LETTERS, PROSE_LETTERS] = [400, 120];
 
+/** The lowest float stands for none. */
+const NO_SCORE = -3.4e38;
+
 /** @param {SearchPage & { hits: Hit[], isMissed?: boolean }} props */
 export function HitList(props) {
   const [first, more] = useFirst(props.hits, props.isMissed ? 10 : 100);
@@ -60,7 +63,7 @@ function hitOf({ id, score, row = {}, stages = {}, highlights = [] }, { search, 
       </p>
     </div>
     <div class="score">
-      ${search.text !== "" && html`<span title="Score">${score.toPrecision(3)}</span>`}
+      ${search.text !== "" && score > NO_SCORE && html`<span title="Score">${score.toPrecision(3)}</span>`}
       ${hasVectors(described) && html`<span class="steer">${exampleLinks(search, id, key)}</span>
         <a href=${linkWith({ id, key, text: "", about: "", like: "", unlike: "", page: "", order: "" })} aria-label="Search by it: row ${id}">Search by it</a>`}
     </div>

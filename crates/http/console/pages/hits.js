@@ -10,7 +10,7 @@ import { isNumber, TITLE_NAME } from "../parts/values.js";
 import { exampleList } from "./examples.js";
 import { HitList } from "./hit-list.js";
 import { showCode } from "./request-code.js";
-import { isByVector, orderKey, reachOf } from "./search-request.js";
+import { DEPTH, HITS_MAX, isByVector, orderKey } from "./search-request.js";
 
 /** @param {SearchPage & { chooser: View }} props */
 export function Hits(props) {
@@ -33,7 +33,7 @@ export function Hits(props) {
     ${exampleList(search)}
     ${hits.length > 0 ? html`<${HitList} key=${offset} ...${props} hits=${hits} />` : nothing(props)}
     ${pager(props)}
-    ${answer.total_is_bounded && html`<small>Every row is near to a vector in some degree. Only the nearest ${count(reachOf(search))} count as its hits.</small>`}
+    ${answer.total_is_bounded && html`<small>Every row is near to a vector in some degree. Only the nearest ${count(Math.max(DEPTH, search.k))} count as its hits.</small>`}
   </section>`;
 }
 
@@ -57,10 +57,12 @@ function nothing({ search }) {
 }
 
 /** Links to the first, the last and the nearby pages, as far as the server gives them. @param {SearchPage} props */
-function pager({ search, answer: { hits, total = 0 } }) {
+function pager({ search, answer: { hits, total = 0, total_is_bounded } }) {
   const { k, offset = 0 } = search;
-  const [page, reach] = [offset / k + 1, reachOf(search)];
-  const last = hits.length < k ? page : total <= reach ? Math.ceil(total / k) : Math.floor(reach / k);
+  const page = offset / k + 1;
+  // The last page of a vector is full, since a later one would make it hand up more rows.
+  const reach = isByVector(search) && !search.text && total_is_bounded ? Math.max(DEPTH, k) : HITS_MAX;
+  const last = hits.length < k ? page : total < reach ? Math.ceil(total / k) : Math.floor(reach / k);
   const pages = [...new Set([1, page - 2, page - 1, page, page + 1, page + 2, last])].filter((to) => to >= 1 && to <= last).sort((a, b) => a - b);
   /** @param {number} to @param {string} text */
   const go = (to, text) => html`<a key=${text} class="button small" aria-current=${to === page ? "page" : undefined}

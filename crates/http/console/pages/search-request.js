@@ -12,7 +12,7 @@ const ID_BYTES_MAX = 512;
 const SNIPPET_LETTERS = 120;
 
 /** The server's limit on `k` plus `offset`, and the rows that a stage hands up if `k` is not more. */
-const [HITS_MAX, DEPTH] = [16_384, 100];
+export const [HITS_MAX, DEPTH] = [16_384, 100];
 
 /** @param {Query} asked */
 export const isSought = ({ text, id, about, like }) => Boolean(text || id || about || like);
@@ -22,9 +22,6 @@ export const isByVector = (search) => Boolean(search.id ?? search.vector ?? sear
 
 /** @param {string} column */
 export const orderKey = (column) => (column === "score" ? "row.score" : quoteName(column));
-
-/** How many hits the pages of a search can reach. @param {Search} search */
-export const reachOf = (search) => (isByVector(search) || search.formula || search.diverse !== undefined ? Math.max(DEPTH, search.k) : HITS_MAX);
 
 /** A search without its counts, order and snippets. What is ticked joins its filter. @param {Search} search @returns {Search} */
 export function rankingOf(search) {
@@ -52,14 +49,13 @@ export async function runSearch(page, { asked, columns, facets }, signal) {
   const ask = (/** @type {Search} */ body) => send(page.place, "search", body, { signal });
   const isBare = Boolean(asked.bare) && !isBlank;
   // Counts make a vector's search deeper. It would no longer show the recall of its own effort.
-  const isApart = isBare || (isByVector(whole) && !whole.text && !whole.order_by);
+  const isPlain = !whole.text && !whole.order_by && !facets.some(({ filter }) => filter);
+  const isApart = isBare || (isByVector(whole) && isPlain);
   const search = isApart ? { ...rankingOf(whole), highlight: whole.text ? true : undefined } : whole;
   const counting = { ...whole, columns: [], offset: undefined, snippets: undefined, order_by: undefined };
-  // A vector hands up only rows that pass the ticks, so their facets would lose all other values.
-  const unticked = !isBare && isByVector(whole) && facets.some(({ filter }) => filter) && facets.map((facet) => ({ ...facet, filter: undefined }));
-  const [found, counts, wider] = await Promise.all([ask(search), isApart && !isBare && ask(counting), unticked && ask({ ...counting, facets: unticked })]);
-  const { total, total_is_bounded } = counts || found;
-  return { search, answer: { ...found, total, total_is_bounded, facets: (wider || counts || found).facets }, at: performance.now() };
+  const [found, counts] = await Promise.all([ask(search), isApart && !isBare && ask(counting)]);
+  const { total, total_is_bounded, facets: counted } = counts || found;
+  return { search, answer: { ...found, total, total_is_bounded, facets: counted }, at: performance.now() };
 }
 
 /** @param {string} page from 1 @param {number} k */

@@ -75,6 +75,7 @@ const SEARCH: &[&str] = &[
     "exact",
     "total",
     "facets",
+    "count_groups",
     "order_by",
     "snippets",
     "rerank",
@@ -310,7 +311,8 @@ impl Tool {
         if sought.iter().filter(|key| arguments.contains_key(**key)).count() > 1 {
             arguments.retain(|key, value| key != "text" || !is_empty(value));
         }
-        if known.contains(&"text") && !sought.iter().any(|key| arguments.contains_key(*key)) {
+        let mut asked = sought.iter().chain(&["total", "facets", "count_groups", "order_by"]);
+        if known.contains(&"text") && !asked.any(|key| arguments.contains_key(*key)) {
             return Err(
                 "give words as `text`, a question as `about`, or rows as `id` or `like`".to_owned()
             );
@@ -334,7 +336,7 @@ fn for_agents(key: &str, mut schema: Value) -> Value {
     match key {
         "facets" => described(
             json!({ "type": "array", "items": { "type": "string" } }),
-            "Count all matches by these columns, paths such as `meta.brand`, or units such as `month(created)`.",
+            "Count all matches by these columns, paths such as `meta.brand`, or units such as `month(created)`. `min_max(price)` gives the least and the greatest value.",
         ),
         "k" | "limit" => described(count, &format!("How many to return. Default: {ROWS}.")),
         "filter" => described(json!({ "type": "string" }), FILTERS),

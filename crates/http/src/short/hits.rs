@@ -62,7 +62,8 @@ impl Serialize for Results<'_> {
 struct Hits<'a> {
     /// Nearest first.
     hits: Vec<Hit<'a>>,
-    /// With `total` or `facets`: all rows that the text finds, and those that a vector hands up.
+    /// With `total` or `facets`: all rows that the text finds, and those that a vector hands up. With
+    /// `count_groups`, their groups.
     #[serde(skip_serializing_if = "Option::is_none")]
     total: Option<u64>,
     /// With `total`: whether a stage has handed up as many rows as its `depth` allows.
@@ -82,6 +83,14 @@ struct FacetCounts<'a> {
     values: Vec<FacetValue<'a>>,
     /// All different values, also those past the limit.
     value_count: u64,
+    /// For `min_max(column)`: the least number or timestamp, unless no match has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<AnyValue>")]
+    min: Option<Typed<'a>>,
+    /// Likewise the greatest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<AnyValue>")]
+    max: Option<Typed<'a>>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -200,7 +209,7 @@ impl<'a> Showing<'a> {
 
     fn facet(
         self,
-        v1::FacetCounts { column, values, value_count }: &'a v1::FacetCounts,
+        v1::FacetCounts { column, values, value_count, min, max }: &'a v1::FacetCounts,
     ) -> FacetCounts<'a> {
         let typed = |value: &'a Option<v1::Value>| {
             Typed(value.as_ref().and_then(|of| of.kind.as_ref()), self.key_type(column))
@@ -214,6 +223,8 @@ impl<'a> Showing<'a> {
             column,
             values: values.iter().map(value).collect(),
             value_count: *value_count,
+            min: min.is_some().then(|| typed(min)),
+            max: max.is_some().then(|| typed(max)),
         }
     }
 

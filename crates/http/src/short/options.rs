@@ -138,6 +138,22 @@ impl Reading {
 }
 
 impl Filtered {
+    /// Drops a blank condition, and the parameters that no expression names if `is_lenient` or if it is blank.
+    /// A page sends the same keys whatever its user has chosen.
+    pub(super) fn drop_unused(&mut self, others: &str, is_lenient: bool) -> Result<()> {
+        let is_blank = self.filter.take_if(|text| text.trim().is_empty()).is_some();
+        let Some(all) = self.parameters.as_ref().filter(|_| is_lenient || is_blank) else {
+            return Ok(());
+        };
+        let mut kept =
+            entries(all, limits::FILTER_TOKENS_MAX).map_err(|of| at("parameters", of))?;
+        let own = self.filter.as_deref().unwrap_or_default();
+        let named = BTreeSet::from_iter(parameter_names(own).chain(parameter_names(others)));
+        kept.retain(|(name, _)| named.contains(name.as_ref()));
+        self.parameters = Some(to_raw_value(&BTreeMap::from_iter(kept)).expect("it was JSON"));
+        Ok(())
+    }
+
     /// Returns all parameters, and keeps those that are not those of other expressions alone.
     pub(super) fn share_with(&mut self, others: &str) -> Result<Option<Raw>> {
         let Some(all) = self.parameters.take() else { return Ok(None) };

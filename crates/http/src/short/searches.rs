@@ -74,7 +74,7 @@ pub(super) struct Batch {
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(super) struct Options {
-    /// How many hits. Default: 10.
+    /// How many hits. Default: 10. It may be 0 if the matches are counted.
     k: Option<u32>,
     /// With a shard key: the tenant. Only its rows are found. `id` needs it, unless a row rule fixes
     /// it.
@@ -146,8 +146,10 @@ pub(super) struct Options {
     /// Count them by these too.
     #[serde(deserialize_with = "Facet::read_list")]
     facets: Vec<Facet>,
-    /// Order all matches by these keys, such as `-published`, `price` or `score`. An empty `text` then
-    /// matches all rows.
+    /// Let the total and the facets count the groups of `group_by`, and not rows.
+    count_groups: bool,
+    /// Order all matches by these keys, such as `-published`, `price` or `score`. With this, `total` or
+    /// `facets`, a search for nothing or for a blank text matches all rows.
     #[serde(deserialize_with = "Facet::read_list")]
     order_by: Vec<String>,
 }
@@ -195,6 +197,10 @@ impl Options {
         } else {
             return Ok(());
         }))
+    }
+
+    fn wants_all_matches(&self) -> bool {
+        self.total || self.count_groups || !self.facets.is_empty() || !self.order_by.is_empty()
     }
 
     fn reorders(&self) -> bool {
@@ -285,6 +291,7 @@ impl Options {
         let mut expressions = Vec::from_iter(others);
         expressions.extend(self.facets.iter().filter_map(Facet::filter));
         let others = expressions.concat();
+        filtered.drop_unused(&others, self.wants_all_matches())?;
         let shared = (!others.is_empty()).then(|| filtered.share_with(&others)).transpose()?;
         let mut parameters = parameters_of(shared.flatten().as_deref())?;
         asked.respell(&expressions, &mut parameters).await?;
@@ -321,6 +328,7 @@ impl Options {
             highlight: self.highlight,
             snippet_characters: self.snippets,
             total: self.total,
+            count_groups: self.count_groups,
             facets: facets.collect::<Result<_>>()?,
             order_by: self.order_by.iter().map(|key| condition(key, &parameters)).collect(),
             ..Default::default()
@@ -373,7 +381,10 @@ async fn single(
     };
     let kinds =
         [near.vector.is_some(), near.id.is_some(), near.about.is_some(), near.has_examples()];
-    let (has_vector, has_text) = (kinds.contains(&true), text.is_some());
+    let has_vector = kinds.contains(&true);
+    let seeks_all = query.is_none() && !has_vector && options.wants_all_matches();
+    let text = text.or_else(|| seeks_all.then(String::new));
+    let has_text = text.is_some();
     if query.is_some() == (has_vector || has_text) || kinds.iter().filter(|is| **is).count() > 1 {
         return Err(Error::invalid(
             "search for `vector`, `id`, `about`, `like` or `text`, for `text` with one of the others, or for `query` alone",

@@ -14,10 +14,12 @@ const VALUES_DEFAULT: u32 = 10;
 
 /// Whether a search wants more than its best rows.
 pub(super) fn wants_page(batch: &v1::SearchBatchRequest) -> bool {
-    batch.total
-        || !batch.facets.is_empty()
-        || !batch.order_by.is_empty()
-        || batch.snippet_characters > 0
+    wants_all_matches(batch) || batch.snippet_characters > 0
+}
+
+/// Whether a search counts or orders all its matches.
+pub(crate) fn wants_all_matches(batch: &v1::SearchBatchRequest) -> bool {
+    batch.total || batch.count_groups || !batch.facets.is_empty() || !batch.order_by.is_empty()
 }
 
 pub(super) fn page_in(
@@ -36,6 +38,7 @@ pub(super) fn page_in(
     };
     Ok(ResultPage {
         total: batch.total,
+        counts_groups: batch.count_groups,
         facets: batch.facets.drain(..).map(facet).collect::<Result<_>>()?,
         order: batch.order_by.drain(..).map(key).collect::<Result<_>>()?,
         snippet_characters: batch.snippet_characters as usize,
@@ -43,7 +46,7 @@ pub(super) fn page_in(
 }
 
 fn facet_in(facet: v1::Facet) -> Result<Facet> {
-    let v1::Facet { column, bounds, time_unit, limit, order, filter } = facet;
+    let v1::Facet { column, bounds, time_unit, limit, order, filter, min_max } = facet;
     let bound = |bound: v1::Value| {
         let bound = bound.read_nullable().and_then(|bound| bound.ok_or("one is null"));
         bound.map_err(|reason| Error::invalid(format!("in the bounds of a facet, {reason}")))
@@ -53,6 +56,7 @@ fn facet_in(facet: v1::Facet) -> Result<Facet> {
         bounds: bounds.into_iter().map(bound).collect::<Result<_>>()?,
         limit: if limit == 0 { VALUES_DEFAULT } else { limit } as usize,
         order: order_in(order, false)?,
+        is_min_max: min_max,
         filter: filter.map(filter_in).transpose()?,
     })
 }
@@ -67,10 +71,10 @@ pub(super) fn matches_out(Matches { total, is_bounded, facets }: Matches) -> v1:
             v1::FacetValue { value: None, rows, lower, upper }
         }
     };
-    let facet = |FacetCounts { column, values, value_count }| v1::FacetCounts {
-        column,
-        values: values.into_iter().map(value).collect(),
-        value_count,
+    let facet = |FacetCounts { column, values, value_count, min_max }| {
+        let [min, max] = min_max.map_or([None, None], |ends| ends.map(|end| Some(end.into())));
+        let values = values.into_iter().map(value).collect();
+        v1::FacetCounts { column, values, value_count, min, max }
     };
     v1::Matches { total, is_bounded, facets: facets.into_iter().map(facet).collect() }
 }

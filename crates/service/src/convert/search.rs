@@ -66,6 +66,11 @@ pub(crate) fn search_in(
         };
         return Ok(Asked::Trees(TreeSearch { trees, common, highlight, page, explain }, round));
     }
+    // The engine checks that of trees, which may be 0 if the matches are counted.
+    let (k, max) = (batch.k as usize, limits::K_MAX);
+    if k == 0 || k > max {
+        return Err(Error::invalid(format!("k {k} is not between 1 and {max}")));
+    }
     let explain = explain.as_deref().map(explain_in).transpose()?;
     let target = DenseColumn::of(collection, &batch.vector_column)?;
     let queries = match (batch.vectors.take(), is_batch) {
@@ -99,14 +104,10 @@ fn common_in(
     queries: VectorInput,
     default: Effort,
 ) -> Result<Search> {
-    let (k, max) = (batch.k as usize, limits::K_MAX);
-    if k == 0 || k > max {
-        return Err(Error::invalid(format!("k {k} is not between 1 and {max}")));
-    }
     Ok(Search {
         vector_column: String::new(),
         queries,
-        k,
+        k: batch.k as usize,
         offset: batch.offset as usize,
         group_by: group_by_in(batch.group_by, batch.group_size)?,
         only_groups: batch.only_groups.into_iter().map(keys_in).collect::<Result<_>>()?,

@@ -1,6 +1,7 @@
 //! Reads of one collection. They go to the nodes that have its shards.
 
 use super::Service;
+use super::blanks::drop_blanks;
 use super::models::has_texts;
 use crate::convert::{self, Found, Inquiry};
 use crate::local::concealment::{self, has_history};
@@ -61,6 +62,7 @@ impl Service {
 
     /// The way of every search.
     async fn inquire(&self, call: &Call, mut inquiry: Inquiry) -> Result<Found> {
+        drop_blanks(&mut inquiry.batch);
         let found = if has_texts(call, &inquiry.batch.queries) {
             // Boxed, so that searches by vectors do not carry this state.
             Box::pin(self.search_by_texts(call, inquiry)).await?

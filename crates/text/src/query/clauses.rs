@@ -1,5 +1,6 @@
 //! Analyses the items of a query, and makes conditions of them.
 
+use super::guesses::Guesses;
 use super::syntax::{Body, Item, Sign};
 use super::{Condition, QueryError, QueryWord, Reading, Rules};
 use crate::analyser::Spelling;
@@ -23,8 +24,11 @@ pub(super) const EXPANDED_BYTES_MAX: usize = 64 << 20;
 const SYNONYM_WORD_BYTES: usize = 128;
 
 pub(super) struct Builder<'a> {
-    rules: &'a Rules<'a>,
-    text: &'a str,
+    pub(super) rules: &'a Rules<'a>,
+    pub(super) text: &'a str,
+    /// The words that get no typos, because rows have them.
+    pub(super) found: BTreeSet<TypedWord>,
+    guesses: Guesses<'a>,
     pub(super) words: BTreeMap<Arc<str>, QueryWord>,
     pub(super) patterns: BTreeMap<Arc<str>, Pattern>,
     pub(super) typed: BTreeMap<Arc<str>, (Arc<str>, f64)>,
@@ -32,6 +36,13 @@ pub(super) struct Builder<'a> {
     /// The keys of the words with synonyms so far.
     expanded: BTreeMap<Expansion, Arc<str>>,
     expanded_bytes: usize,
+}
+
+/// A word of the text, as its analyser gives it.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct TypedWord {
+    pub(super) text: String,
+    pub(super) is_prefix: bool,
 }
 
 /// All that the key of a word with synonyms depends on.
@@ -71,7 +82,11 @@ struct Token<'a> {
     parts: usize,
     is_extra: bool,
     leeway: Leeway,
+    /// Whether rows have it, so that it is no typo.
+    is_found: bool,
     is_stop_word: bool,
+    /// Whether it has synonyms as it is typed.
+    is_term: bool,
     synonyms: Vec<&'a Synonyms>,
     /// What it makes with its neighbours.
     joined: BTreeSet<Arc<Phrase>>,
@@ -105,6 +120,8 @@ impl<'a> Builder<'a> {
         Self {
             rules,
             text,
+            found: BTreeSet::new(),
+            guesses: Guesses::default(),
             words,
             patterns,
             typed,
@@ -183,6 +200,10 @@ impl<'a> Builder<'a> {
         let mut tokens = self.tokens(bytes, how.reading);
         self.look_up(&mut tokens);
         self.join_neighbours(&mut tokens);
+        tokens.iter_mut().for_each(|token| token.leeway.has_typos &= !token.is_found);
+        if how.reading.guesses_synonyms {
+            self.guess_synonyms(&mut tokens)?;
+        }
         for token in &tokens {
             let key = self.key_of(token, how, how.column.is_some());
             if self.expanded_bytes > EXPANDED_BYTES_MAX {
@@ -212,7 +233,7 @@ impl<'a> Builder<'a> {
     ) -> (Option<Condition>, Vec<Condition>) {
         let mut tokens = self.tokens(bytes, how.reading);
         let count = tokens.iter().filter(|token| !token.is_extra).count();
-        tokens.iter_mut().for_each(|token| token.leeway.has_typos &= count == 1);
+        tokens.iter_mut().for_each(|token| token.leeway.has_typos &= count == 1 && !token.is_found);
         let (mut phrase, mut units) =
             (Phrase { slop, column: how.column, ..Phrase::new(Vec::new()) }, Vec::new());
         for token in
@@ -242,13 +263,17 @@ impl<'a> Builder<'a> {
             let is_last = bytes.start + word.bytes.end == self.text.len();
             let is_prefix = reading.has_syntax && has_star || reading.ends_in_prefix && is_last;
             let own = Spelling { text: word.text.to_owned(), folded: word.folded.to_owned() };
+            let is_found = !self.found.is_empty()
+                && self.found.contains(&TypedWord { text: own.text.clone(), is_prefix });
             tokens.push(Token {
                 spellings: [own].into_iter().chain(word.spellings.iter().cloned()).collect(),
                 position: word.position,
                 parts: word.parts as usize,
                 is_extra: word.is_extra,
                 leeway: Leeway { is_prefix, has_typos: reading.has_typos },
+                is_found,
                 is_stop_word: false,
+                is_term: false,
                 synonyms: Vec::new(),
                 joined: BTreeSet::new(),
             });
@@ -277,11 +302,42 @@ impl<'a> Builder<'a> {
             }
             let is_alone = parts_left == 0 && !token.is_extra && !token.leeway.is_prefix;
             parts_left = token.parts.max(parts_left.saturating_sub(1));
+            token.is_term = !token.synonyms.is_empty();
             token.is_stop_word = is_alone
-                && token.synonyms.is_empty()
+                && !token.is_term
                 && lexicon.is_stop_word(&self.rules.analyser, &token.spellings[0].folded);
             token.leeway.has_typos &= !token.is_stop_word;
         }
+    }
+
+    /// Adds the synonyms of the terms that some words make if one of them is completed or mended.
+    fn guess_synonyms(&mut self, tokens: &mut [Token<'a>]) -> Result<(), QueryError> {
+        let Some(lexicon) = self.rules.lexicon.filter(|of| of.longest_term() > 0) else {
+            return Ok(());
+        };
+        let main = Vec::from_iter((0..tokens.len()).filter(|at| !tokens[*at].is_extra));
+        let mut words =
+            Vec::from_iter(main.iter().map(|at| Arc::<str>::from(&*tokens[*at].spellings[0].text)));
+        for (nth, at) in main.iter().enumerate() {
+            let Token { spellings, leeway, .. } = &tokens[*at];
+            let guesses = self.guesses.of(lexicon, &self.rules.analyser, spellings, *leeway);
+            self.expanded_bytes += SYNONYM_WORD_BYTES * guesses.len();
+            if self.expanded_bytes > EXPANDED_BYTES_MAX {
+                return Err(QueryError::Synonyms);
+            }
+            for guess in guesses {
+                let typed = std::mem::replace(&mut words[nth], Arc::clone(guess));
+                for first in (nth + 1).saturating_sub(lexicon.longest_term())..=nth {
+                    let terms = lexicon.synonyms(&words[first..]);
+                    for (count, synonyms) in terms.filter(|(count, _)| first + count > nth) {
+                        let members = &main[first..first + count];
+                        members.iter().for_each(|at| tokens[*at].add_synonyms(synonyms));
+                    }
+                }
+                words[nth] = typed;
+            }
+        }
+        Ok(())
     }
 
     /// A space too many is one edit.
@@ -293,7 +349,7 @@ impl<'a> Builder<'a> {
         };
         for at in (1..tokens.len()).filter(|_| !self.rules.analyser.is_first()) {
             let both = &mut tokens[at - 1..=at];
-            if !both.iter().all(may_join) {
+            if !both.iter().all(may_join) || both.iter().all(|token| token.is_found) {
                 continue;
             }
             let joined =
@@ -328,7 +384,7 @@ impl<'a> Builder<'a> {
                 Pattern::of(analyser, &token.spellings, Leeway::default(), BTreeSet::new());
             let typed = self.note(strict, token, false);
             self.words.entry(typed.clone()).or_insert(QueryWord { count: 0, is_extra: true });
-            let share = if token.synonyms.is_empty() { GUESS_SHARE } else { SYNONYM_SHARE };
+            let share = if token.is_term { SYNONYM_SHARE } else { GUESS_SHARE };
             self.typed.insert(key.clone(), (typed, share));
         }
         key

@@ -4,12 +4,17 @@ use crate::queries::shown;
 use crate::speaking;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
-use vicinal_text::{Accents, Analyser, Query, QueryError, Reading, Split, Verdict};
+use vicinal_text::{Accents, Analyser, Lexicon, Query, QueryError, Reading, Rules, Split, Verdict};
+use vicinal_types::{Synonym, WordLists};
 
 /// The letters `s`, `t` and `p` turn on the syntax, typos and a prefix at the end.
 fn read(analyser: Analyser, flags: &str, text: &str) -> Result<Query, QueryError> {
     let [has_syntax, has_typos, ends_in_prefix] = ['s', 't', 'p'].map(|flag| flags.contains(flag));
-    Query::read(analyser, text, Reading { has_syntax, has_typos, ends_in_prefix, needs_all: false })
+    Query::read(
+        analyser,
+        text,
+        Reading { has_syntax, has_typos, ends_in_prefix, ..Reading::default() },
+    )
 }
 
 fn marked(analyser: Analyser, (flags, query): (&str, &str), text: &str) -> String {
@@ -31,6 +36,58 @@ fn edits(a: &[char], b: &[char]) -> usize {
         };
     }
     table[a.len()][b.len()]
+}
+
+/// The words of a text that a query marks, under some synonyms.
+fn marked_with_synonyms(reading: Reading, query: &str, is_found: &[bool], text: &str) -> String {
+    let synonym = |words: &[&str]| Synonym {
+        words: words.iter().map(|&it| it.into()).collect(),
+        also: Vec::new(),
+    };
+    let groups =
+        [["pants", "trousers"], ["new york", "nyc"], ["paint", "lacquer"], ["sofa", "couch"]];
+    let lists =
+        WordLists { synonyms: groups.map(|words| synonym(&words)).into(), ..WordLists::default() };
+    let analyser = speaking("english");
+    let lexicon = Lexicon::new(analyser, &lists).expect("synonyms");
+    let rules = Rules { lexicon: Some(&lexicon), ..analyser.into() };
+    let reading = Reading { guesses_synonyms: true, ..reading };
+    let found =
+        Query::read_sparing(rules, query, reading, is_found).expect("a query").highlights(text);
+    Vec::from_iter(found.into_iter().map(|bytes| &text[bytes])).join(" ")
+}
+
+#[test]
+fn issue_97_a_prefix_or_a_typo_has_the_synonyms_of_its_words() {
+    let text = "trousers, nyc, couch";
+    let typos = Reading { has_typos: true, ..Reading::default() };
+    let prefix = Reading { ends_in_prefix: true, ..Reading::default() };
+    for (reading, query, expected) in [
+        (typos, "patns", "trousers"),
+        (prefix, "pan", "trousers"),
+        (prefix, "new yor", "nyc"),
+        (prefix, "old yor", ""),
+        (prefix, "pa", ""),
+        (prefix, "pan sof", "couch"),
+        (Reading::default(), "patns pan", ""),
+    ] {
+        assert_eq!(marked_with_synonyms(reading, query, &[], text), expected, "{query}");
+    }
+}
+
+#[test]
+fn issue_97_a_word_that_is_found_gets_no_typos() {
+    let text = "chair hair table cable lacquer";
+    let typos = Reading { has_typos: true, ..Reading::default() };
+    for (query, is_found, expected) in [
+        ("chair table", [false, false], "chair hair table cable"),
+        ("chair table", [true, false], "chair table cable"),
+        ("table chair", [false, true], "chair hair table"),
+        ("chairs pains", [true, false], "chair lacquer"),
+        ("chairs pains", [true, true], "chair"),
+    ] {
+        assert_eq!(marked_with_synonyms(typos, query, &is_found, text), expected, "{query}");
+    }
 }
 
 #[test]

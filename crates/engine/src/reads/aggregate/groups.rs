@@ -40,8 +40,7 @@ impl<'a> Groups<'a> {
                 "{count} columns to group by are more than the limit of {max}"
             )));
         }
-        let columns =
-            by.iter().map(|key| KeyColumn::new(schema, key, &[])).collect::<Result<_>>()?;
+        let columns = by.iter().map(|key| KeyColumn::new(schema, key)).collect::<Result<_>>()?;
         let joined = by.iter().skip(1).map(|_| Joined::default()).collect();
         Ok(Self { columns, joined })
     }

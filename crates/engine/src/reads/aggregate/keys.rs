@@ -19,6 +19,13 @@ const VALUE_BYTES: usize = 96;
 /// So many labels get their final numbers between two looks at the deadline, in about a millisecond.
 const RENUMBERED_LABELS: usize = 1 << 20;
 
+/// A float of a column as a person writes it: 4.3, and not the 4.30000019 that 32 bits make of that.
+#[expect(clippy::cast_possible_truncation, reason = "the column has no more bits")]
+pub(crate) fn as_written(value: f64, scalar: ScalarType) -> f64 {
+    let shortest = (scalar == ScalarType::Float32).then(|| (value as f32).to_string().parse().ok());
+    shortest.flatten().unwrap_or(value) + 0.0
+}
+
 /// The distinct values found so far in a column, numbered in order of appearance.
 pub(crate) struct KeyColumn<'a> {
     by: Scalar<'a>,
@@ -26,7 +33,7 @@ pub(crate) struct KeyColumn<'a> {
     unit: Option<TimeUnit>,
     /// With these, a number stands for its range: the count of the bounds that it reaches.
     bounds: &'a [ScalarValue],
-    /// The bools and fractions of JSON, by their bits.
+    /// Floats, and the bools of JSON, by their bits.
     of_others: HashMap<(bool, u64), u32>,
     /// Bools, integers and timestamps.
     of_ints: HashMap<i64, u32>,
@@ -41,13 +48,36 @@ pub(crate) struct KeyColumn<'a> {
 impl<'a> KeyColumn<'a> {
     /// # Errors
     /// `Invalid` if the column's values cannot be group keys.
-    pub(crate) fn new(
+    pub(super) fn new(schema: &'a Schema, key: &GroupColumn) -> Result<Self> {
+        let (by, path) = Scalar::or_path(schema, &key.column)?;
+        if path.is_none() {
+            let scalar = by.scalar.item().map_or(by.scalar, ArrayItem::scalar);
+            check_key(Scalar { scalar, ..by }, key.unit)?;
+        }
+        Self::checked(by, path, key, &[])
+    }
+
+    /// The values of a facet, which may be floats too.
+    ///
+    /// # Errors
+    /// `Invalid` if they cannot be counted so.
+    pub(crate) fn of_facet(
         schema: &'a Schema,
         key: &GroupColumn,
         bounds: &'a [ScalarValue],
     ) -> Result<Self> {
-        use ScalarType::{Bool, Json, String};
-        let ((by, path), unit) = (Scalar::or_path(schema, &key.column)?, key.unit);
+        let (by, path) = Scalar::of_facet(schema, &key.column)?;
+        Self::checked(by, path, key, bounds)
+    }
+
+    fn checked(
+        by: Scalar<'a>,
+        path: Option<JsonPath>,
+        key: &GroupColumn,
+        bounds: &'a [ScalarValue],
+    ) -> Result<Self> {
+        use ScalarType::{Bool, Float32, Float64, Json, String};
+        let unit = key.unit;
         // A row with an array belongs to the group of each item.
         let item = by.scalar.item().map_or(by.scalar, ArrayItem::scalar);
         let name = &key.column;
@@ -56,7 +86,9 @@ impl<'a> KeyColumn<'a> {
                 "`{name}`: a time unit goes with no path and no bounds"
             )));
         } else if path.is_none() && bounds.is_empty() {
-            check_key(Scalar { scalar: item, ..by }, unit)?;
+            if unit.is_some() || !matches!(item, Float32 | Float64) {
+                check_key(Scalar { scalar: item, ..by }, unit)?;
+            }
         } else if path.is_none() && matches!(item, Bool | String | Json) {
             return Err(Error::invalid(format!(
                 "column `{name}` holds {item} values; ranges are those of numbers and timestamps"
@@ -260,26 +292,7 @@ impl<'a> KeyColumn<'a> {
         if matches!(scalar, ScalarType::Float32 | ScalarType::Float64) {
             let mut values = Vec::new();
             floats(scalar, array, places, &mut values);
-            // A bound of 0.7 means the f32 that 0.7 is stored as.
-            #[expect(clippy::cast_possible_truncation, reason = "as a write does")]
-            let stored = |bound: &ScalarValue| match bound {
-                ScalarValue::Float(bound) if scalar == ScalarType::Float32 => {
-                    ScalarValue::Float(f64::from(*bound as f32))
-                }
-                other @ (ScalarValue::Bool(_)
-                | ScalarValue::Int(_)
-                | ScalarValue::Float(_)
-                | ScalarValue::Text(_)
-                | ScalarValue::Array(_)) => other.clone(),
-            };
-            let bounds = Vec::from_iter(self.bounds.iter().map(stored));
-            for value in values {
-                out.push(match value.filter(|value| !value.is_nan()) {
-                    None => self.null()?,
-                    Some(value) => self.range(&bounds, &ScalarValue::Float(value))?,
-                });
-            }
-            return Ok(());
+            return self.number_floats(scalar, values, out);
         }
         let mut values = std::mem::take(&mut self.values);
         ints(scalar, array, places, &mut values);
@@ -300,6 +313,35 @@ impl<'a> KeyColumn<'a> {
         Ok(())
     }
 
+    fn number_floats(
+        &mut self,
+        scalar: ScalarType,
+        values: Vec<Option<f64>>,
+        out: &mut Vec<u32>,
+    ) -> Result<()> {
+        // A bound of 0.7 means the f32 that 0.7 is stored as.
+        #[expect(clippy::cast_possible_truncation, reason = "as a write does")]
+        let stored = |bound: &ScalarValue| match bound {
+            ScalarValue::Float(bound) if scalar == ScalarType::Float32 => {
+                ScalarValue::Float(f64::from(*bound as f32))
+            }
+            other @ (ScalarValue::Bool(_)
+            | ScalarValue::Int(_)
+            | ScalarValue::Float(_)
+            | ScalarValue::Text(_)
+            | ScalarValue::Array(_)) => other.clone(),
+        };
+        let bounds = Vec::from_iter(self.bounds.iter().map(stored));
+        for value in values {
+            out.push(match value.filter(|value| !value.is_nan()) {
+                None => self.null()?,
+                Some(value) if bounds.is_empty() => self.float(value, scalar)?,
+                Some(value) => self.range(&bounds, &ScalarValue::Float(value))?,
+            });
+        }
+        Ok(())
+    }
+
     fn json(&mut self, key: JsonKey<'_>, held: &GroupTexts) -> Result<u32> {
         let (bits, key) = match (key, self.bounds) {
             (JsonKey::Int(value), []) => return self.int(value, ScalarType::Int64),
@@ -315,6 +357,18 @@ impl<'a> KeyColumn<'a> {
         if let Some(&group) = self.of_others.get(&bits) {
             return Ok(group);
         }
+        self.add(Some(key)).inspect(|group| _ = self.of_others.insert(bits, *group))
+    }
+
+    /// No infinity passes between nodes, so it counts as null.
+    fn float(&mut self, value: f64, scalar: ScalarType) -> Result<u32> {
+        let bits = (false, (value + 0.0).to_bits());
+        if !value.is_finite() {
+            return self.null();
+        } else if let Some(&group) = self.of_others.get(&bits) {
+            return Ok(group);
+        }
+        let key = ScalarValue::Float(as_written(value, scalar));
         self.add(Some(key)).inspect(|group| _ = self.of_others.insert(bits, *group))
     }
 

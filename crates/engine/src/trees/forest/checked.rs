@@ -4,12 +4,11 @@ use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use vicinal_postings::{Bm25, SparseVector};
+use vicinal_postings::SparseVector;
 use vicinal_segment::{MultiQuery, Recipe, RowName};
-use vicinal_text::Query;
 use vicinal_types::{Column, Effort, Metric, Nearer, Result, Schema, VectorInput};
 
-use super::{Diverse, Examples, Formula, Order};
+use super::{Diverse, Examples, Formula, Order, Text};
 use crate::request::trees::FuseMethod;
 use crate::trees::format::{Packed, Row};
 
@@ -21,9 +20,14 @@ pub(in crate::trees) struct Checked {
     pub(in crate::trees) inputs: Vec<usize>,
     /// The number of its filter, which includes those above it.
     pub(in crate::trees) filter: usize,
+    /// The same without the filters of the facets.
+    pub(in crate::trees) loose: usize,
+    pub(in crate::trees) ticks: Ticks,
     pub(in crate::trees) depth: usize,
     /// Whether that rises while groups are missing.
     pub(in crate::trees) grows: bool,
+    /// The sifted stage or the reranker whose groups it grows for. Otherwise it grows for the hits.
+    pub(in crate::trees) grows_for: Option<usize>,
     /// Whether a fusion reads its rows.
     pub(in crate::trees) is_fused: bool,
     pub(in crate::trees) name: String,
@@ -32,6 +36,18 @@ pub(in crate::trees) struct Checked {
     pub(in crate::trees) is_top: bool,
     /// Whether hits show its scores.
     pub(in crate::trees) is_shown: bool,
+}
+
+/// When the filters of the facets hold for a stage. A vector would hand up other rows under each of them, and
+/// no count would say what a tick brings. So its rows are found first, and then sifted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::trees) enum Ticks {
+    /// While it finds its rows.
+    Hold,
+    /// Once it has found them. They are matches of the tree.
+    Sift,
+    /// Never, since a stage above it is sifted.
+    Wait,
 }
 
 pub(in crate::trees) enum Action {
@@ -52,32 +68,11 @@ pub(in crate::trees) enum Action {
     Order(Arc<Order>),
 }
 
-pub(in crate::trees) struct Text {
-    pub(in crate::trees) query: Query,
-    pub(in crate::trees) bm25: Bm25,
-    pub(in crate::trees) words_min: usize,
-    /// The number of the filter for the rows that count.
-    pub(in crate::trees) scope: usize,
-    /// The number of the stage's filter without those of the facets.
-    pub(in crate::trees) loose: usize,
-    pub(in crate::trees) role: Role,
-}
-
-/// What a text does for its tree.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::trees) enum Role {
-    Ranks,
-    /// An order reads its matches and its scores, so it only counts its words.
-    IsOrdered,
-    /// The same for a blank text.
-    MatchesAll,
-}
-
 impl Action {
     /// About the memory that it has beside its request, and does not share with other stages.
     pub(super) fn memory_bytes(&self) -> usize {
         match self {
-            Self::Text(_, text) => text.query.memory_bytes(),
+            Self::Text(_, text) => text.memory_bytes(),
             Self::Multi(query, _) => query.list().vectors.len(),
             Self::Sparse(..) | Self::Diverse(_) => size_of::<Column>(),
             Self::Formula(formula) => {

@@ -19,6 +19,9 @@ pub(super) fn check_common(schema: &Schema, search: &TreeSearch) -> Result<()> {
         )));
     }
     check_window(common)?;
+    if page.counts_groups && common.group_by.is_none() {
+        return Err(Error::invalid("`count_groups` needs `group_by`"));
+    }
     Wanted::new(schema, &common.columns)?;
     let are_dense = trees.iter().all(|top| matches!(top.kind, StageKind::Dense(..)));
     if common.inner_radius.is_some() && !are_dense {

@@ -14,11 +14,18 @@ const PAGES: NeededLevel = NeededLevel {
     feature: "totals, facets, `order_by`, snippets, `min_percent` and rerankers",
 };
 
+/// From this level on, every node knows which words get no typos, sifts rows, and guesses synonyms.
+pub(super) const WHOLE_PAGES: NeededLevel =
+    NeededLevel { level: 18, feature: "`count_groups` and `min_max`" };
+
 /// Refuses what needs more than the level in force.
 pub(super) fn fit_to_level(search: &mut TreeSearch, in_force: u32) -> Result<()> {
     let page = &search.page;
     if page.counts() || !page.order.is_empty() || page.snippet_characters > 0 {
         PAGES.check(in_force)?;
+    }
+    if page.counts_groups || page.facets.iter().any(|facet| facet.is_min_max) {
+        WHOLE_PAGES.check(in_force)?;
     }
     search.trees.iter_mut().try_for_each(|top| fit_stage(top, in_force))
 }
@@ -27,6 +34,9 @@ pub(super) fn fit_to_level(search: &mut TreeSearch, in_force: u32) -> Result<()>
 fn fit_stage(stage: &mut Stage, in_force: u32) -> Result<()> {
     if matches!(stage.kind, StageKind::Rerank(_) | StageKind::Text { percent_min: 1.., .. }) {
         PAGES.check(in_force)?;
+    }
+    if let StageKind::Text { reading, .. } = &mut stage.kind {
+        reading.guesses_synonyms = in_force >= WHOLE_PAGES.level;
     }
     if let (StageKind::Text { text, reading, .. }, true) =
         (&mut stage.kind, in_force < PATTERNS.level)

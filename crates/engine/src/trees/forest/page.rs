@@ -6,12 +6,34 @@ use vicinal_filter::{RowFilter, parse_timestamp};
 use vicinal_types::limits::{FACETS_MAX, GROUPS_MAX, RANGE_BOUNDS_MAX};
 use vicinal_types::{ArrayItem, Error, Nearer, Result, ScalarType, ScalarValue, Schema};
 
-use super::{Action, Checked, Forest, NO_FILTER, Order, Role};
-use crate::reads::aggregate::KeyColumn;
+use super::chosen::chosen;
+use super::levels::WHOLE_PAGES;
+use super::{Action, Checked, Forest, NO_FILTER, Order, Role, Ticks};
+use crate::reads::aggregate::{Extremes, KeyColumn};
 use crate::request::groups::GroupOrder;
 use crate::request::page::{Facet, ResultPage};
-use crate::request::trees::TreeExplain;
-use crate::trees::sizes::{FACET_VALUE_BYTES, TEXT_COPIES};
+use crate::request::trees::{TreeExplain, TreeSearch};
+use crate::trees::sizes::{FACET_VALUE_BYTES, TEXT_COPIES, text_bytes};
+
+/// The rows that a search for the counts alone is planned for. With the usual `k` it has the same counts.
+const COUNTED_K: usize = 10;
+
+/// How a search treats its matches.
+#[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "they do not depend on each other")]
+pub(in crate::trees) struct PageRules {
+    /// Whether all nodes know these rules. Otherwise those that parts must follow are off.
+    pub(in crate::trees) is_whole: bool,
+    /// Whether the matches are counted. That also holds for the first pass of a reranker.
+    pub(in crate::trees) is_counted: bool,
+    pub(in crate::trees) counts_groups: bool,
+    /// Whether the words that rows have get no typos.
+    pub(in crate::trees) spares_words: bool,
+    /// Whether the other matches follow the ranked ones. Without a total, a program pages until the hits end.
+    pub(in crate::trees) has_rest: bool,
+    /// False if only the counts are wanted.
+    pub(in crate::trees) has_hits: bool,
+}
 
 /// A facet that fits its collection.
 pub(in crate::trees) struct CheckedFacet {
@@ -21,6 +43,8 @@ pub(in crate::trees) struct CheckedFacet {
     pub(in crate::trees) filter: usize,
     /// Says all that its values depend on.
     pub(in crate::trees) key: String,
+    /// The values that its filter names, ascending.
+    pub(in crate::trees) chosen: Vec<ScalarValue>,
 }
 
 /// The stages whose rows are the matches of a tree.
@@ -30,6 +54,34 @@ pub(in crate::trees) struct Sources {
     pub(in crate::trees) texts: Vec<usize>,
     /// Others, with the rows that they hand up.
     pub(in crate::trees) handed: Vec<usize>,
+    /// The stages above those, which only rank their rows anew. Each comes before its inputs.
+    pub(in crate::trees) ranking: Vec<usize>,
+}
+
+impl PageRules {
+    /// Those of a search under the feature level in force. A `k` of 0 gets a value to plan by.
+    pub(super) fn new(search: &mut TreeSearch, level: u32) -> Self {
+        let TreeSearch { common, page, explain, .. } = search;
+        let is_whole = level >= WHOLE_PAGES.level;
+        let has_hits = common.k > 0 || !page.counts() || common.cursor.is_some();
+        if !has_hits {
+            common.k = COUNTED_K;
+        }
+        Self {
+            is_whole,
+            is_counted: page.counts(),
+            counts_groups: page.counts_groups,
+            spares_words: is_whole && page.has_all_matches(),
+            has_rest: page.counts() && has_hits && explain.is_none(),
+            has_hits,
+        }
+    }
+}
+
+impl CheckedFacet {
+    pub(in crate::trees) fn place_of_chosen(&self, value: &ScalarValue) -> Option<usize> {
+        self.chosen.binary_search_by(|own| GroupOrder::Key.of_keys(Some(own), Some(value))).ok()
+    }
 }
 
 impl Forest {
@@ -52,29 +104,74 @@ impl Forest {
                 "`order_by` does not go with `inner_radius` or `why`; leave one out",
             ));
         }
-        let counts = page.counts();
-        let check = |mut asked: Facet| {
-            let Facet { by, bounds, limit, .. } = &asked;
-            if !(1..=GROUPS_MAX).contains(limit) || bounds.len() > RANGE_BOUNDS_MAX {
-                return Err(Error::invalid(format!(
-                    "a facet has a limit of 1 to {GROUPS_MAX}, and at most {RANGE_BOUNDS_MAX} bounds"
-                )));
-            }
-            if by.column == Schema::ID_NAME {
-                return Err(Error::invalid(
-                    "a facet cannot count by `id`; name a column, or ask for the `total`",
-                ));
-            }
-            let column = KeyColumn::new(schema, by, bounds)?.column();
-            let id = column.column.id;
-            asked.bounds =
-                numbers(&asked, column.scalar.item().map_or(column.scalar, ArrayItem::scalar))?;
-            let key = format!("{} {:?} {:?}", id, asked.by, asked.bounds);
-            Ok(CheckedFacet { filter: self.narrowed(NO_FILTER, asked.filter.take())?, asked, key })
-        };
-        let facets = page.facets.into_iter().map(check).collect::<Result<_>>()?;
-        self.facets = counts.then_some(facets);
+        let facets = page.facets.into_iter().map(|asked| self.facet(schema, asked));
+        let facets: Vec<_> = facets.collect::<Result<_>>()?;
+        self.ticks = facets.iter().map(|facet| facet.filter).collect();
+        if self.first_pass.is_some() {
+            return Ok(Vec::new());
+        }
+        self.facets = self.rules.is_counted.then_some(facets);
         Ok(page.order)
+    }
+
+    fn facet(&mut self, schema: &Schema, mut asked: Facet) -> Result<CheckedFacet> {
+        let Facet { by, bounds, limit, is_min_max, .. } = &asked;
+        if !(1..=GROUPS_MAX).contains(limit) || bounds.len() > RANGE_BOUNDS_MAX {
+            return Err(Error::invalid(format!(
+                "a facet has a limit of 1 to {GROUPS_MAX}, and at most {RANGE_BOUNDS_MAX} bounds"
+            )));
+        } else if by.column == Schema::ID_NAME {
+            return Err(Error::invalid(
+                "a facet cannot count by `id`; name a column, or ask for the `total`",
+            ));
+        } else if *is_min_max && (by.unit.is_some() || !bounds.is_empty()) {
+            return Err(Error::invalid(
+                "`min_max` goes with no bounds and no time unit; ask for a second facet",
+            ));
+        } else if *is_min_max {
+            Extremes::new(schema, by)?;
+        }
+        let column = KeyColumn::of_facet(schema, by, bounds)?.column();
+        let id = column.column.id;
+        let item = column.scalar.item().map_or(column.scalar, ArrayItem::scalar);
+        let ticks = asked.filter.as_ref().filter(|_| !is_min_max && bounds.is_empty());
+        let chosen = ticks.map_or_else(Vec::new, |filter| chosen(filter, by, item));
+        self.memory
+            .take(size_of_val(&chosen[..]) + chosen.iter().map(text_bytes).sum::<usize>())?;
+        asked.bounds = numbers(&asked, item)?;
+        let key = format!("{} {:?} {:?}", id, asked.by, asked.bounds);
+        let filter = self.narrowed(NO_FILTER, asked.filter.take())?;
+        Ok(CheckedFacet { asked, filter, key, chosen })
+    }
+
+    /// Says for the stages of the latest tree when the facets' filters hold, and for whose groups they grow.
+    pub(super) fn plan_ticks(&mut self, first: usize, sources: &Sources) {
+        if !self.rules.is_whole {
+            return;
+        }
+        let is_counted = self.rules.is_counted;
+        let top = self.stages.len() - 1;
+        if is_counted && self.first_pass.is_some_and(|pass| pass.decides_matches) {
+            self.stages[top].ticks = Ticks::Wait;
+        } else if is_counted {
+            for at in &sources.handed {
+                let stage = &mut self.stages[*at];
+                if stage.filter != stage.loose || self.grouping.is_some() {
+                    (stage.ticks, stage.grows_for) = (Ticks::Sift, Some(*at));
+                }
+            }
+        }
+        for at in (first..=top).rev() {
+            let Checked { ticks, grows_for, .. } = self.stages[at];
+            let is_reranker = matches!(self.stages[at].action, Action::Rerank(_));
+            for input in self.stages[at].inputs.clone() {
+                let input = &mut self.stages[input];
+                input.grows_for = input.grows_for.or(is_reranker.then_some(at)).or(grows_for);
+                if ticks != Ticks::Hold {
+                    input.ticks = Ticks::Wait;
+                }
+            }
+        }
     }
 
     /// The number of a filter for the rows that pass a known one and those of all facets.
@@ -82,9 +179,8 @@ impl Forest {
         if let Some(chosen) = self.chosen.filter(|_| known == self.filter) {
             return Ok(chosen);
         }
-        let numbers = Vec::from_iter(self.facets.iter().flatten().map(|facet| facet.filter));
         let mut all = known;
-        for number in numbers {
+        for number in self.ticks.clone() {
             all = self.narrowed(all, self.filters[number].clone())?;
         }
         if known == self.filter {
@@ -126,6 +222,7 @@ impl Forest {
                     inputs,
                     None,
                 ) => {
+                    sources.ranking.push(at);
                     waiting.extend(inputs);
                 }
                 _ => sources.handed.push(at),
@@ -157,6 +254,8 @@ impl Forest {
             inputs: vec![at],
             name: String::new(),
             radius: None,
+            ticks: Ticks::Hold,
+            grows_for: None,
             ..*input
         };
         self.stages.push(order);

@@ -7,7 +7,7 @@
 use std::fmt::{self, Display, Write as _};
 
 use vicinal_filter::RowFilter;
-use vicinal_segment::SearchMemory;
+use vicinal_segment::{Recipe, SearchMemory};
 use vicinal_text::Reading;
 use vicinal_types::frozen::{float, list, optional, quoted};
 use vicinal_types::{CollectionId, ColumnId, Error, Result, TextIndex};
@@ -64,7 +64,8 @@ impl Sent {
             return Some(Self { cursor, text: String::new(), level });
         };
         // An option that is not set must add nothing, so that a new one ends no cursor.
-        let Reading { has_syntax, has_typos, ends_in_prefix, needs_all: _ } = *reading;
+        let Reading { has_syntax, has_typos, ends_in_prefix, needs_all: _, guesses_synonyms: _ } =
+            *reading;
         let letters =
             [has_syntax.then_some('s'), has_typos.then_some('t'), ends_in_prefix.then_some('p')];
         let options = String::from_iter(letters.into_iter().flatten());
@@ -116,7 +117,7 @@ impl Forest {
                 walk.by_vectors(recipe.id, &pairs, cursor)
             }
             [Checked { action: Action::Text(recipe, text), .. }] => {
-                walk.by_text(collection.spec.schema.text_index(&recipe.name)?, text, sent)
+                walk.by_text(collection.spec.schema.text_index(&recipe.name)?, recipe, text, sent)
             }
             _ => Err(Error::invalid(
                 "`cursor` needs a single stage without inputs; page through a tree with `offset`, and raise `depth` for more rows",
@@ -139,6 +140,7 @@ impl Walk<'_> {
     fn by_text(
         &self,
         index: &TextIndex,
+        recipe: &Recipe,
         text: &Text,
         sent: &Sent,
     ) -> Result<(u64, Option<Cursor>)> {
@@ -147,9 +149,14 @@ impl Walk<'_> {
         let halves = sent_half | (scoring_hash(index, text) & !SENT_HALF);
         let next =
             if sent.level < HALVES_LEVEL { self.analysed_hash(index, text)? } else { halves };
-        let given = Cursor::search_hash(&sent.cursor).unwrap_or(next);
+        let mut cursor = &sent.cursor[..];
+        let is_found = Cursor::take_found_words(&mut cursor);
+        let given = Cursor::search_hash(cursor).unwrap_or(next);
         if given == next || given == halves || given == self.analysed_hash(index, text)? {
-            return Ok((next, self.resume(&sent.cursor, given, text.query.words().len())?));
+            if let Some(is_found) = is_found.filter(|_| text.has_typos()) {
+                text.spare(recipe, &is_found, self.memory)?;
+            }
+            return Ok((next, self.resume(cursor, given, text.query().words().len())?));
         }
         Err(Error::invalid(if given & SENT_HALF == sent_half {
             format!(
@@ -165,7 +172,7 @@ impl Walk<'_> {
     /// The hash of a text as its index reads it.
     fn analysed_hash(&self, index: &TextIndex, text: &Text) -> Result<u64> {
         let bm25 = format!("Bm25 {{ k1: {}, b: {} }}", float(index.k1), float(index.b));
-        let query = fmt::from_fn(|out| text.query.write_fingerprint(out));
+        let query = fmt::from_fn(|out| text.asked.write_fingerprint(out));
         self.hash(index.id, format_args!("{query} {bm25} {}", text.words_min))
     }
 
@@ -202,7 +209,7 @@ fn scoring_hash(index: &TextIndex, text: &Text) -> u64 {
     hasher.update(&index.id.0.to_le_bytes());
     hasher.update(&index.k1.to_le_bytes());
     hasher.update(&index.b.to_le_bytes());
-    for (key, word) in text.query.words() {
+    for (key, word) in text.asked.words() {
         hasher.update(&xxh3_64(key.as_bytes()).to_le_bytes());
         hasher.update(&word.count.to_le_bytes());
     }

@@ -6,91 +6,125 @@ use vicinal_types::limits::RERANKED_ROWS_MAX;
 use vicinal_types::{Error, Result, ScalarType, Schema};
 
 use super::checks::tree_bytes;
-use crate::request::Search;
 use crate::request::trees::{Stage, StageKind, TreeSearch};
 
 /// The rows that a model scores, unless k is more.
 const DEPTH: usize = 50;
 
-/// Gives each reranker its depth. Those without scores become the tops of their trees.
-pub(super) fn prepared(
+/// The search for the rows that a model is to score.
+#[derive(Clone, Copy)]
+pub(in crate::trees) struct FirstPass {
+    /// How many they are.
+    pub(in crate::trees) rows: usize,
+    /// Whether the scores decide what matches, as under a radius.
+    pub(super) decides_matches: bool,
+}
+
+/// What holds for a stage because of those above it.
+#[derive(Default)]
+struct Path {
+    /// From the top down to its own.
+    filters: Vec<Option<RowFilter>>,
+    decides_matches: bool,
+}
+
+/// A reranker that has no scores yet.
+struct Unscored {
+    stage: Stage,
+    filters: Vec<RowFilter>,
+    decides_matches: bool,
+}
+
+/// Gives each reranker its depth. Those without scores become the tops of their trees. The groups stay
+/// if the rows to score are chosen by them.
+pub(super) fn prepare(
     schema: &Schema,
-    mut search: TreeSearch,
+    search: &mut TreeSearch,
+    keeps_groups: bool,
     memory: &SearchMemory,
-) -> Result<TreeSearch> {
-    let TreeSearch { trees, common, page, .. } = &mut search;
-    let depth = DEPTH.max(common.k * common.group_by.as_ref().map_or(1, |groups| groups.size));
-    let mut unscored: Vec<(Stage, Vec<RowFilter>)> = Vec::new();
-    for top in trees.iter_mut() {
-        let before = unscored.len();
-        let mut count = 0;
-        visit(top, depth.min(RERANKED_ROWS_MAX), &mut Vec::new(), &mut |stage, above| {
-            count += 1;
-            let is_scored =
-                matches!(&stage.kind, StageKind::Rerank(rerank) if rerank.scored.is_some());
-            let filters = above.iter().chain(page.facets.iter().map(|facet| &facet.filter));
-            unscored.extend(
-                (!is_scored && count == 1)
-                    .then(|| (stage.clone(), Vec::from_iter(filters.flatten().cloned()))),
-            );
-        });
-        if count > 1 {
-            return Err(Error::invalid("a tree has at most one reranker"));
-        }
-        for (stage, filters) in &unscored[before..] {
-            memory.take(
-                tree_bytes(stage) + filters.iter().map(RowFilter::memory_bytes).sum::<usize>(),
-            )?;
-        }
-    }
-    let Some((first, _)) = unscored.first() else { return Ok(search) };
-    let (k, columns) = (first.depth, columns_of(schema, first)?);
-    let is_alike = |stage: &Stage| {
-        stage.depth == k && columns_of(schema, stage).is_ok_and(|own| own == columns)
+) -> Result<Option<FirstPass>> {
+    let unscored = unscored(search, memory)?;
+    let Some(first) = unscored.first() else { return Ok(None) };
+    let pass = FirstPass { rows: first.stage.depth, decides_matches: first.decides_matches };
+    let columns = columns_of(schema, &first.stage)?;
+    let is_alike = |Unscored { stage, .. }: &Unscored| {
+        stage.depth == pass.rows && columns_of(schema, stage).is_ok_and(|own| own == columns)
     };
-    if unscored.len() < trees.len() || !unscored.iter().all(|(stage, _)| is_alike(stage)) {
+    if unscored.len() < search.trees.len() || !unscored.iter().all(is_alike) {
         return Err(Error::invalid(
             "the trees of a batch must all rerank the same columns to the same depth; send them apart",
         ));
     }
-    let top = |(stage, above): (Stage, Vec<RowFilter>)| {
+    let top = |Unscored { stage, filters, .. }| {
         memory.check_time()?;
-        let filter = above.into_iter().try_fold(None, |all: Option<RowFilter>, next| match all {
+        let filter = filters.into_iter().try_fold(None, |all: Option<RowFilter>, next| match all {
             Some(all) => all.and(&next).map(Some),
             None => Ok(Some(next)),
         });
         Ok(Stage { filter: filter?, radius: None, ..stage })
     };
-    let trees = unscored.into_iter().map(top).collect::<Result<_>>()?;
-    let common = Search { k, offset: 0, group_by: None, radius: None, columns, ..search.common };
-    Ok(TreeSearch {
-        trees,
-        common,
-        highlight: false,
-        page: Default::default(),
-        explain: search.explain,
-    })
+    search.trees = unscored.into_iter().map(top).collect::<Result<_>>()?;
+    let common = &mut search.common;
+    common.group_by.take_if(|_| !keeps_groups);
+    if common.group_by.is_none() {
+        common.k = pass.rows;
+    }
+    (common.offset, common.radius, common.columns) = (0, None, columns);
+    (search.highlight, search.page.snippet_characters) = (false, 0);
+    Ok(Some(pass))
 }
 
-/// Calls `found` for each reranker, with the filters from the top down to its own.
-fn visit(
-    stage: &mut Stage,
-    depth: usize,
-    filters: &mut Vec<Option<RowFilter>>,
-    found: &mut dyn FnMut(&Stage, &[Option<RowFilter>]),
-) {
+fn unscored(search: &mut TreeSearch, memory: &SearchMemory) -> Result<Vec<Unscored>> {
+    let TreeSearch { trees, common, .. } = search;
+    let depth = DEPTH.max(common.k * common.group_by.as_ref().map_or(1, |groups| groups.size));
+    let mut unscored = Vec::new();
+    for top in trees {
+        let before = unscored.len();
+        let mut count = 0;
+        let mut path = Path { decides_matches: common.radius.is_some(), ..Path::default() };
+        visit(top, depth.min(RERANKED_ROWS_MAX), &mut path, &mut |stage, path| {
+            count += 1;
+            let is_scored =
+                matches!(&stage.kind, StageKind::Rerank(rerank) if rerank.scored.is_some());
+            unscored.extend((!is_scored && count == 1).then(|| Unscored {
+                stage: stage.clone(),
+                filters: path.filters.iter().flatten().cloned().collect(),
+                decides_matches: path.decides_matches,
+            }));
+        });
+        if count > 1 {
+            return Err(Error::invalid("a tree has at most one reranker"));
+        }
+        for Unscored { stage, filters, .. } in &unscored[before..] {
+            memory.take(
+                tree_bytes(stage) + filters.iter().map(RowFilter::memory_bytes).sum::<usize>(),
+            )?;
+        }
+    }
+    Ok(unscored)
+}
+
+/// Calls `found` for each reranker.
+fn visit(stage: &mut Stage, depth: usize, path: &mut Path, found: &mut dyn FnMut(&Stage, &Path)) {
     let is_reranker = matches!(stage.kind, StageKind::Rerank(_));
+    let passes_matches_on = stage.radius.is_none()
+        && matches!(
+            stage.kind,
+            StageKind::Fuse(_)
+                | StageKind::Formula(_)
+                | StageKind::Diverse(..)
+                | StageKind::Rerank(_)
+        );
+    let above = path.decides_matches;
+    path.decides_matches |= !passes_matches_on;
+    path.filters.push(stage.filter.take());
     if is_reranker {
         stage.depth = if stage.depth == 0 { depth } else { stage.depth };
-        let input = &mut stage.inputs[0].depth;
-        *input = if *input == 0 { stage.depth } else { stage.depth.min(*input) };
+        found(stage, path);
     }
-    filters.push(stage.filter.take());
-    if is_reranker {
-        found(stage, filters);
-    }
-    stage.inputs.iter_mut().for_each(|input| visit(input, depth, filters, found));
-    stage.filter = filters.pop().flatten();
+    stage.inputs.iter_mut().for_each(|input| visit(input, depth, path, found));
+    stage.filter = path.filters.pop().flatten();
+    path.decides_matches = above;
 }
 
 /// The columns that a reranker reads.

@@ -14,6 +14,8 @@ const TASKS: &[&str] = &[
                 "load":{"Scores":[1065353216]}}],
         "now":1000,"queries":{"positive":["AACAPw=="],"negative":["AAAAQA=="]},"depth":20,
         "words":18446744073709551615}]"#,
+    r#"[{"stage":1,"work":"Find","statistics":{"row_count":0,"length_sum":0,"word_rows":[]},
+        "rows":[],"is_loose":true,"found_words":[{"stage":0,"is_found":[true,false]}]}]"#,
 ];
 
 const REPLIES: &[&str] = &[
@@ -26,6 +28,9 @@ const REPLIES: &[&str] = &[
                 "candidates":[4,0.75]}],
         "nanos":1000,"passes":true,"summands":[[2,0.5]],"terms":[["year",0.25],["price",null]],
         "tallies":[{"total":6,"facets":[[[["red",3],["blue",1]],2]]}]}]"#,
+    r#"[{"statistics":{"row_count":0,"length_sum":0,"word_rows":[]},"rows":[],"segments":[],
+        "nanos":0,"passes":null,"summands":[],"tallies":[{"total":2,"facets":[[[["red",2]],0]],
+            "groups":{"total":"AQAAAAAAAAA=","facets":[["AQAAAAAAAAA="]]}}]}]"#,
 ];
 
 #[test]
@@ -45,6 +50,10 @@ fn tasks_keep_their_json() {
         r#""Order""#,
         r#""Tally""#,
         r#""TallyRows""#,
+        r#""Spell""#,
+        r#""Sift""#,
+        r#""Rest""#,
+        r#""GroupRest""#,
     ]);
 }
 

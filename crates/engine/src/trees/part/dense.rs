@@ -17,8 +17,9 @@ impl PartSearch {
     /// About the time of a stage, if it searches a whole dense column.
     pub(super) fn dense_nanos(&self, stage: &Checked) -> Result<u64> {
         let search = self.dense_search(stage, stage.depth).filter(|_| stage.inputs.is_empty());
-        search
-            .map_or(Ok(0), |search| Ok(self.request(&self.view, stage, search)?.unfiltered_nanos()))
+        search.map_or(Ok(0), |search| {
+            Ok(self.request(&self.view, stage.filter, search)?.unfiltered_nanos())
+        })
     }
 
     fn dense_search(&self, stage: &Checked, depth: usize) -> Option<Search> {
@@ -32,9 +33,8 @@ impl PartSearch {
         })
     }
 
-    fn request(&self, view: &Arc<View>, stage: &Checked, search: Search) -> Result<Request> {
-        let given =
-            Some((Arc::clone(view), self.filters[stage.filter].clone(), self.tenants.clone()));
+    fn request(&self, view: &Arc<View>, filter: usize, search: Search) -> Result<Request> {
+        let given = Some((Arc::clone(view), self.filters[filter].clone(), self.tenants.clone()));
         let mut request = Request::checked(
             Arc::clone(&self.resources),
             Arc::clone(&self.live),
@@ -64,7 +64,7 @@ impl Job<'_> {
                 .only_groups
                 .extend((self.task.work == Work::Refill).then(|| self.task.group_keys()));
         }
-        let request = self.part.request(self.view, self.stage, search)?;
+        let request = self.part.request(self.view, self.filter(), search)?;
         let fetcher = self.attempt.fetcher.filter(|_| self.view.has_far());
         let mut stage =
             DenseStage::new(request, among.map(|rows| (rows, self.depth)), fetcher, self.threads)?;

@@ -47,7 +47,7 @@ impl Job<'_> {
         let mut depth = self.depth * if queries.negative.is_empty() { 1 } else { 2 };
         loop {
             // Only a search among given rows can have any depth.
-            let each = (0..self.view.segments.len()).map(|at| self.passing(self.stage.filter, at));
+            let each = (0..self.view.segments.len()).map(|at| self.passing(self.filter(), at));
             let all = (depth > K_MAX).then(|| each.collect::<Result<Vec<_>>>()).transpose()?;
             let (mut reply, has_more) = self.liked(queries, depth, all.as_deref())?;
             if self.is_grouped() {

@@ -34,7 +34,7 @@ impl PartSearch {
             .filter(|_| self.forest.highlight)
             .filter_map(Checked::text);
         let place = |recipe: &Recipe| recipe.columns().position(|read| read.id == column.id);
-        texts.filter_map(|(recipe, text)| Some((place(recipe)?, &text.query))).collect()
+        texts.filter_map(|(recipe, text)| Some((place(recipe)?, text.query()))).collect()
     }
 
     /// Whether a hit without highlights may have its snippet in a column.

@@ -13,7 +13,7 @@ use super::{Job, PartSearch};
 use crate::request::SearchReport;
 use crate::request::trees::StageSegment;
 use crate::trees::forest::{Action, Checked, Text};
-use crate::trees::format::{self, Reply};
+use crate::trees::format::{self, Reply, Work};
 
 /// The factor by which more rows are asked for while groups lack some.
 const GROWTH: usize = 16;
@@ -36,8 +36,11 @@ fn keys_of<'a>(stage: &'a Checked, statistics: &'a Statistics) -> Option<(&'a Re
     match &stage.action {
         Action::Sparse(recipe, vector, _) => Some((recipe, Keys::Sparse(vector))),
         Action::Text(recipe, text) => {
-            let Text { ref query, bm25, words_min, .. } = **text;
-            Some((recipe, Keys::Text(TextQuery { query, statistics, bm25, words_min })))
+            let Text { bm25, words_min, .. } = **text;
+            Some((
+                recipe,
+                Keys::Text(TextQuery { query: text.query(), statistics, bm25, words_min }),
+            ))
         }
         Action::Dense { .. }
         | Action::Multi(..)
@@ -55,14 +58,14 @@ impl PartSearch {
         let unknown = Statistics::default();
         let Some((recipe, keys)) = keys_of(stage, &unknown) else { return Ok(0) };
         let pattern_count = stage.text().map_or(0, |(_, text)| {
-            text.query.patterns().filter(|(_, pattern)| pattern.is_open()).count() as u64
+            text.query().patterns().filter(|(_, pattern)| pattern.is_open()).count() as u64
         });
         let mut nanos = 0.0;
         for segment in &self.view.segments {
             let waiting = segment.waiting_bytes(recipe);
             nanos += if waiting > 0 {
                 (Recipe::BYTE_NANOS * waiting) as f64
-            } else if stage.text().is_some_and(|(_, text)| text.query.patterns().len() > 0) {
+            } else if stage.text().is_some_and(|(_, text)| text.query().patterns().len() > 0) {
                 // The lengths of their lists are known only when most of the work is done.
                 let rows = u64::from(segment.row_count());
                 (pattern_count * PATTERN_NANOS + pattern_count.max(1) * PATTERN_ROW_NANOS * rows)
@@ -88,11 +91,14 @@ impl Job<'_> {
     /// Counts the stage's words in its scope.
     pub(super) fn count(&self) -> Result<Reply> {
         let (part, (recipe, text)) = (self.part, self.stage.text().ok_or_else(format::unfit)?);
+        let exact =
+            (self.task.work == Work::Spell).then(|| text.exact_query(recipe)).transpose()?;
+        let query = exact.as_ref().unwrap_or(text.query());
         let filters = part.rule.as_deref().into_iter().chain(&part.forest.filters[text.scope]);
         let name =
             xxhash_rust::xxh3::xxh3_64(String::from_iter(filters.map(RowFilter::key)).as_bytes());
         let mut statistics =
-            Statistics { word_rows: vec![0; text.query.words().len()], ..Statistics::default() };
+            Statistics { word_rows: vec![0; query.words().len()], ..Statistics::default() };
         for (at, segment) in self.view.segments.iter().enumerate() {
             self.in_time(at, || {
                 let mut scope = self.passing(text.scope, at)?;
@@ -101,8 +107,8 @@ impl Job<'_> {
                         && part.filters[text.scope].is_none()
                 });
                 if scope.count > 0 {
-                    Slices::of(segment, (recipe, Asked::Words(&text.query)), &part.cancel)?.count(
-                        &text.query,
+                    Slices::of(segment, (recipe, Asked::Words(query)), &part.cancel)?.count(
+                        query,
                         (name, &scope),
                         &mut statistics,
                     );
@@ -143,7 +149,7 @@ impl Job<'_> {
     }
 
     fn keys(&self) -> Result<(&Recipe, Keys<'_>)> {
-        let word_count = self.stage.text().map_or(0, |(_, text)| text.query.words().len());
+        let word_count = self.stage.text().map_or(0, |(_, text)| text.query().words().len());
         let fits = self.task.statistics.word_rows.len() == word_count;
         keys_of(self.stage, &self.task.statistics).filter(|_| fits).ok_or_else(format::unfit)
     }
@@ -171,10 +177,8 @@ impl Job<'_> {
         };
         self.threads.map(self.view.segments.len(), |at| {
             self.in_time(at, || {
-                let passing = among.map_or_else(
-                    || self.passing(self.stage.filter, at),
-                    |all| Ok(all[at].clone()),
-                )?;
+                let passing = among
+                    .map_or_else(|| self.passing(self.filter(), at), |all| Ok(all[at].clone()))?;
                 if passing.count == 0 || self.attempt.is_lost(self.view, at) {
                     return Ok(());
                 }

@@ -104,10 +104,8 @@ impl Job<'_> {
         let best = Mutex::default();
         self.threads.map(self.view.segments.len(), |at| {
             self.in_time(at, || {
-                let passing = among.map_or_else(
-                    || self.passing(self.stage.filter, at),
-                    |all| Ok(all[at].clone()),
-                )?;
+                let passing = among
+                    .map_or_else(|| self.passing(self.filter(), at), |all| Ok(all[at].clone()))?;
                 if passing.count == 0 || self.attempt.is_lost(self.view, at) {
                     return Ok(());
                 }

@@ -67,7 +67,7 @@ impl Job<'_> {
             .text()
             .filter(|(_, text)| text.role == Role::IsOrdered);
         if text.is_some_and(|(_, text)| {
-            text.query.words().len() != self.task.statistics.word_rows.len()
+            text.query().words().len() != self.task.statistics.word_rows.len()
         }) {
             return Err(format::unfit());
         }
@@ -88,11 +88,11 @@ impl Job<'_> {
                 };
                 let slices = Slices::of(
                     &self.view.segments[at],
-                    (recipe, Asked::Words(&text.query)),
+                    (recipe, Asked::Words(text.query())),
                     &self.part.cancel,
                 )?;
                 let text = TextQuery {
-                    query: &text.query,
+                    query: text.query(),
                     statistics: &self.task.statistics,
                     bm25: text.bm25,
                     words_min: text.words_min,

@@ -35,8 +35,7 @@ pub(super) fn seen(
     }
     let leaves = forest.stages.iter().filter(|stage| stage.inputs.is_empty());
     let scopes = forest.stages.iter().filter_map(|stage| Some(stage.text()?.1.scope));
-    let read =
-        leaves.map(|stage| stage.text().map_or(stage.filter, |(_, text)| text.loose)).chain(scopes);
+    let read = leaves.map(|stage| stage.loose).chain(scopes);
     let tenants =
         BTreeSet::from_iter(read).into_iter().try_fold(BTreeSet::new(), |mut all, filter| {
             all.extend(keys[filter].as_ref()?);

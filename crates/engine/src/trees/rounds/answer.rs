@@ -54,7 +54,7 @@ impl Rounds {
             });
             answer.stages.push(self.stage_scores(tree, &hits));
             answer.matches.push(self.matches(nth)?);
-            answer.ended_by_depth.push(!self.too_shallow(nth)?.is_empty());
+            answer.ended_by_depth.push(self.is_ended_by_depth(nth)?);
         }
         if self.forest.explain.is_some() {
             for at in 0..self.states.len() {
@@ -92,15 +92,16 @@ impl Rounds {
         let ((search, _), state) = (self.forest.paging.as_ref()?, &self.states[0]);
         let top = self.states.len() - 1;
         let [last, _] = self.states[top].rows.get(self.forest.common.k - 1..)? else { return None };
-        Some(
-            Cursor {
-                statistics: state.statistics.clone(),
-                score: last.score(),
-                key: self.forest.stages[top].is_order().then(|| last.order_key().to_vec()),
-                id: last.id.clone(),
-            }
-            .encode(*search),
-        )
+        let cursor = Cursor {
+            statistics: state.statistics.clone(),
+            score: last.score(),
+            key: self.forest.stages[top].is_order().then(|| last.order_key().to_vec()),
+            id: last.id.clone(),
+        };
+        Some(match self.forest.stages[0].text().and_then(|(_, text)| text.found_words()) {
+            Some(is_found) => Cursor::with_found_words(is_found, cursor.encode(*search)),
+            None => cursor.encode(*search),
+        })
     }
 
     fn stage_scores(&self, tree: &Range<usize>, hits: &[&Row]) -> Vec<StageScores> {
@@ -139,7 +140,7 @@ impl Rounds {
                 &Vec::from_iter(order.written.iter().map(|key| key.expression.text())).join(", ")[..],
             ),
         };
-        let words = stage.text().into_iter().flat_map(|(_, text)| text.query.words());
+        let words = stage.text().into_iter().flat_map(|(_, text)| text.query().words());
         let counts = state.statistics.word_rows.iter().zip(state.statistics.idfs());
         let words = words.zip(counts).enumerate().map(|(nth, ((word, _), (&rows, idf)))| {
             let summand = state.judged.summands.get(nth).copied().unwrap_or_default();

@@ -5,12 +5,12 @@ use std::collections::HashSet;
 use vicinal_types::Result;
 use vicinal_types::limits::{HITS_MAX, K_MAX};
 
-use super::Rounds;
-use crate::trees::forest::Checked;
+use super::{Rounds, groups};
+use crate::trees::forest::{Action, Checked};
 use crate::trees::format::{Row, Work};
 
 /// The factor by which depths grow while groups are missing.
-const GROWTH: usize = 4;
+pub(super) const GROWTH: usize = 4;
 
 /// Whether a fusion may lack rows of a search that tie with the last of its `depth`. A text has found one
 /// row more. An index is tuned for the depth itself, so there a tie shows only within it.
@@ -27,11 +27,7 @@ impl Rounds {
     /// The rows that a stage hands up now.
     pub(super) fn depth(&self, at: usize) -> usize {
         let stage = &self.forest.stages[at];
-        if stage.grows {
-            (stage.depth * self.factors[self.forest.tree_of(at)]).min(K_MAX)
-        } else {
-            stage.depth
-        }
+        if stage.grows { (stage.depth * self.factors[at]).min(K_MAX) } else { stage.depth }
     }
 
     /// The rows that each part is to find in a task about `given` rows.
@@ -41,8 +37,15 @@ impl Rounds {
             Work::Order => self.depth(at) + self.rows_to_order(at).len(),
             Work::Find => self.depth(at) + usize::from(stage.is_fused && stage.text().is_some()),
             Work::Tie => given,
+            Work::Rest => {
+                let top = self.forest.trees[self.forest.tree_of(at)].end - 1;
+                self.states[top].rest.map_or(0, |rest| rest.text_rows)
+            }
             Work::Score if stage.is_top && self.forest.grouping.is_some() => given.max(stage.depth),
             Work::Look
+            | Work::Spell
+            | Work::Sift
+            | Work::GroupRest
             | Work::Count
             | Work::Refill
             | Work::Score
@@ -56,7 +59,7 @@ impl Rounds {
     }
 
     pub(super) fn is_full(&self, at: usize) -> bool {
-        self.states[at].rows.len() >= self.depth(at)
+        self.unsifted(at).len() >= self.depth(at)
     }
 
     /// The stages of a tree whose depth has kept it from having k hits.
@@ -72,11 +75,27 @@ impl Rounds {
                 .collect();
         }
         all.retain(|at| self.is_full(*at));
-        let has_all = all.is_empty() || {
-            let (hits, groups) = self.hits(top)?;
-            self.forest.common.k == if is_grouped { groups.len() } else { hits.len() }
+        Ok(if all.is_empty() || self.fills_page(top)? { Vec::new() } else { all })
+    }
+
+    /// Whether a top stage has all hits or groups that are asked for.
+    pub(super) fn fills_page(&self, top: usize) -> Result<bool> {
+        let common = &self.forest.common;
+        if self.forest.first_pass.is_some() || !self.forest.has_hits() {
+            return Ok(true);
+        }
+        let (hits, groups) = self.hits(top)?;
+        Ok(common.k == if common.group_by.is_some() { groups.len() } else { hits.len() })
+    }
+
+    /// Whether more rows might match or be found, and the page is short for that.
+    pub(super) fn is_ended_by_depth(&self, tree: usize) -> Result<bool> {
+        let top = self.forest.trees[tree].end - 1;
+        let Some(rest) = self.states[top].rest else {
+            return Ok(!self.too_shallow(tree)?.is_empty());
         };
-        Ok(if has_all { Vec::new() } else { all })
+        let is_bounded = self.forest.sources[tree].handed.iter().any(|at| self.is_full(*at));
+        Ok((rest.is_cut || is_bounded) && !self.fills_page(top)?)
     }
 
     /// Begins the trees anew with greater depths that lack groups. Says whether there are any.
@@ -84,23 +103,68 @@ impl Rounds {
         if self.forest.grouping.is_none() {
             return Ok(false);
         }
-        let (mut rows, mut has_begun) =
-            ((0..self.states.len()).map(|at| self.depth(at)).sum::<usize>(), false);
-        for tree in 0..self.factors.len() {
+        let mut rows: usize = (0..self.states.len()).map(|at| self.depth(at)).sum();
+        let mut has_begun = false;
+        for tree in 0..self.forest.trees.len() {
             self.memory.check_time()?;
-            let can_grow = |at: &usize| self.forest.stages[*at].grows && self.depth(*at) < K_MAX;
-            let more: usize = self.forest.trees[tree]
-                .clone()
-                .filter(can_grow)
-                .map(|at| (GROWTH - 1) * self.depth(at))
-                .sum();
-            if rows + more <= HITS_MAX && self.too_shallow(tree)?.iter().any(can_grow) {
-                self.factors[tree] *= GROWTH;
+            let growing = self.growing(tree)?;
+            let more: usize = growing.iter().map(|at| (GROWTH - 1) * self.depth(*at)).sum();
+            if !growing.is_empty() && rows + more <= HITS_MAX {
+                growing.into_iter().for_each(|at| self.factors[at] *= GROWTH);
                 self.begin_again(tree);
                 (rows, has_begun) = (rows + more, true);
             }
         }
         Ok(has_begun)
+    }
+
+    /// The stages of a tree that are to hand up more rows. Those that serve a lower stage grow first, so that
+    /// what it finds does not depend on the stages above it.
+    fn growing(&self, tree: usize) -> Result<Vec<usize>> {
+        let stages = self.forest.trees[tree].clone();
+        if self.states[stages.end - 1].rest.is_some() {
+            return Ok(Vec::new());
+        }
+        for served in stages.clone().map(Some).chain([None]) {
+            let can_grow = |at: &usize| {
+                let stage = &self.forest.stages[*at];
+                stage.grows && stage.grows_for == served && self.depth(*at) < K_MAX
+            };
+            let own = Vec::from_iter(stages.clone().filter(can_grow));
+            if !own.iter().any(|at| self.is_full(*at)) {
+                continue;
+            }
+            let lacks_groups = match served {
+                Some(at) => self.lacks_groups(at)?,
+                None => self.hits_lack_groups(tree, &own)?,
+            };
+            if lacks_groups {
+                return Ok(own);
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// Whether a sifted stage or a reranker has too few groups.
+    fn lacks_groups(&self, at: usize) -> Result<bool> {
+        let stage = &self.forest.stages[at];
+        let common = &self.forest.common;
+        if matches!(stage.action, Action::Rerank(_)) {
+            return self.reranker_lacks_rows(at);
+        }
+        let skipped = if stage.is_top { common.offset } else { 0 };
+        Ok(groups::count(self.unsifted(at))? < common.k + skipped)
+    }
+
+    /// Whether the hits lack groups that some stages might bring. A counted ranking has only its first page
+    /// filled so, and is the same on every page.
+    fn hits_lack_groups(&self, tree: usize, stages: &[usize]) -> Result<bool> {
+        let top = self.forest.trees[tree].end - 1;
+        let rules = self.forest.rules;
+        if rules.is_whole && rules.is_counted && !self.forest.stages[top].is_order() {
+            return Ok(groups::count(&self.states[top].rows)? < self.forest.common.k);
+        }
+        Ok(self.too_shallow(tree)?.iter().any(|at| stages.contains(at)))
     }
 
     /// Has the inputs of a fusion whose ties are cut score the rows of the others. Says whether any do.

@@ -9,6 +9,7 @@ use vicinal_types::{Result, ScalarValue};
 
 use super::Rounds;
 use crate::search::{GroupKey, Groups, PartHits};
+use crate::trees::forest::Ticks;
 use crate::trees::format::{self, Reply, Row, Work};
 
 impl Rounds {
@@ -52,7 +53,9 @@ impl Rounds {
         if self.states[at].due == Some(Work::Refill) && !self.may_lack_rows(at)? {
             self.states[at].due = None;
         }
-        let is_grouped = self.forest.stages[at].is_top && self.forest.grouping.is_some();
+        let stage = &self.forest.stages[at];
+        let is_grouped =
+            stage.is_top && stage.ticks != Ticks::Sift && self.forest.grouping.is_some();
         if is_grouped && self.states[at].due.is_none() {
             let mut places = self.grouped(at, 0)?;
             places.sort_unstable();
@@ -85,6 +88,12 @@ impl Rounds {
             ends.iter().any(|(part, end)| is_open(end) && !sent.contains(&(*part, &keys[group[0]])))
         }))
     }
+}
+
+/// How many groups some rows are in.
+pub(super) fn count(rows: &[Row]) -> Result<usize> {
+    let keys = rows.iter().map(|row| GroupKey::of(row.key.as_ref()));
+    Ok(keys.collect::<Result<HashSet<_>>>()?.len())
 }
 
 fn reply(hits: &PartHits<'_>) -> Result<Reply> {

@@ -41,7 +41,14 @@ fn some_page(random: &mut SmallRng) -> TreeSearch {
     for (column, bounds) in [("tenant", &[][..]), ("group", &BOUNDS)] {
         let (by, bounds) = (GroupColumn::new(column), bounds.iter().copied().map(Int).collect());
         let filter = some_filter(random, 0.3);
-        asked.page.facets.push(Facet { by, bounds, limit: 7, order: GroupOrder::Count, filter });
+        asked.page.facets.push(Facet {
+            by,
+            bounds,
+            limit: 7,
+            order: GroupOrder::Count,
+            is_min_max: false,
+            filter,
+        });
     }
     asked
 }
@@ -51,15 +58,24 @@ fn matches(oracle: &Oracle<'_>, asked: &TreeSearch, but: Option<usize>) -> BTree
     let (top, mut all) = (&asked.trees[0], BTreeSet::new());
     for leaf in if top.inputs.is_empty() { std::slice::from_ref(top) } else { &top.inputs } {
         let is_text = matches!(leaf.kind, StageKind::Text { .. });
-        let mut filters = vec![oracle.collection.row_rule(), asked.common.filter.as_ref()];
-        let facets = asked.page.facets.iter().enumerate();
-        filters.extend(
-            facets.filter(|(at, _)| !is_text || but != Some(*at)).map(|(_, of)| of.filter.as_ref()),
-        );
+        let filters = [oracle.collection.row_rule(), asked.common.filter.as_ref()];
         let rows = oracle.ranked(leaf, &filters, 0, None, &mut Tree::new(leaf)).into_iter();
         all.extend(rows.take(if is_text { usize::MAX } else { leaf.depth }).map(|(id, _)| id));
     }
+    for (_, facet) in asked.page.facets.iter().enumerate().filter(|(at, _)| but != Some(*at)) {
+        all.retain(|id| passes(facet.filter.as_ref(), &oracle.docs[id]));
+    }
     all
+}
+
+/// The tenants that one of the oracle's filters names.
+fn chosen_tenants(filter: Option<&RowFilter>) -> &'static [i64] {
+    match filter.map(|filter| filter.expression.text()) {
+        Some("tenant = 0") => &[0],
+        Some("tenant != 9") => &[9],
+        Some(text) if text.ends_with("tenant = 1") => &[1],
+        Some(_) | None => &[],
+    }
 }
 
 fn counts(oracle: &Oracle<'_>, asked: &TreeSearch) -> [Vec<(FacetValue, u64)>; 2] {
@@ -73,7 +89,14 @@ fn counts(oracle: &Oracle<'_>, asked: &TreeSearch) -> [Vec<(FacetValue, u64)>; 2
     let mut tenants =
         Vec::from_iter(tenants.into_iter().map(|(of, count)| (FacetValue::Value(Int(of)), count)));
     tenants.sort_by_key(|(_, count)| Reverse(*count));
-    tenants.truncate(7);
+    let later = tenants.split_off(tenants.len().min(7));
+    let named = chosen_tenants(asked.page.facets[0].filter.as_ref());
+    for value in named.iter().map(|tenant| FacetValue::Value(Int(*tenant))) {
+        if tenants.iter().all(|(own, _)| *own != value) {
+            let rows = later.iter().find(|(own, _)| *own == value).map_or(0, |(_, rows)| *rows);
+            tenants.push((value, rows));
+        }
+    }
     let ends = [None, Some(Int(BOUNDS[0])), Some(Int(BOUNDS[1])), None];
     [
         tenants,

@@ -11,10 +11,14 @@ use super::corpus::{self, Doc, SYNONYMS, skewed, spelled};
 use super::rig::{NAMES, Rig, best, by_parts, found, hits, search, text, under};
 use crate::fixture;
 
-const SYNTAX: Reading =
-    Reading { has_syntax: true, has_typos: false, ends_in_prefix: false, needs_all: false };
-const ALL: Reading =
-    Reading { has_syntax: true, has_typos: true, ends_in_prefix: true, needs_all: false };
+const SYNTAX: Reading = Reading {
+    has_syntax: true,
+    has_typos: false,
+    ends_in_prefix: false,
+    needs_all: false,
+    guesses_synonyms: false,
+};
+const ALL: Reading = Reading { has_typos: true, ends_in_prefix: true, ..SYNTAX };
 
 /// A word of a query.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +48,7 @@ pub(super) fn some_text(random: &mut SmallRng) -> (String, Reading) {
     let (has_syntax, has_typos, ends_in_prefix) = random.random();
     let starred = |word: &u32| spelled(&[*word]) + if random.random_bool(0.3) { "*" } else { "" };
     let text = Vec::from_iter(words.iter().map(starred)).join(", ");
-    (text, Reading { has_syntax, has_typos, ends_in_prefix, needs_all: false })
+    (text, Reading { has_syntax, has_typos, ends_in_prefix, ..Reading::default() })
 }
 
 /// The words of such a query.

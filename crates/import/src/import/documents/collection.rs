@@ -11,6 +11,7 @@ use vicinal_client::{
 use vicinal_files::Choices;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
+use vicinal_text::Lexicon;
 
 use super::flags::Options;
 use super::stored::Store;
@@ -115,10 +116,13 @@ fn declaration(spec: &CollectionSpec, files: &FileArgs) -> CollectionSpec {
     let strings = ["path", "folder", "heading", "text"].into_iter();
     let spec = strings
         .fold(spec.clone().id(IdType::String), |spec, name| spec.column(name, ScalarType::String));
-    let words = TextSpec::new("text")
-        .weighted_column("heading", 2)
-        .column("text")
-        .language(text.language.unwrap_or_default());
+    let language = text.language.unwrap_or_default();
+    let mut words = TextSpec::new("text").weighted_column("heading", 2).column("text");
+    // Otherwise `the` in a question would match most chunks.
+    if Lexicon::knows_stop_words(&language) {
+        words = words.stop_words(language.as_str(), &[]);
+    }
+    let words = words.language(language);
     let mut spec = spec.column("start", ScalarType::Int64).text_index(words);
     for (name, scalar) in FURTHER.into_iter().rev() {
         spec = spec.nullable_column(name, scalar);

@@ -119,3 +119,25 @@ async fn in_a_cluster_only_the_node_that_is_asked_calls_the_model() {
     first.ask("copied/upsert", rows(0, ["a", "b", "c"])).await.fails(503, "model `mini`");
     assert_eq!(odd.all("copied").await[0]["body"], "changed");
 }
+
+#[tokio::test]
+async fn issue_97_a_page_before_anything_is_typed_calls_no_model() {
+    let Rig { web, mock, server: _server } = Rig::start().await;
+    web.ok("docs/insert", rows(0, texts(12))).await;
+    let texts = json!([{ "name": "words", "columns": ["body"] }]);
+    let mut declaration = declaration();
+    declaration["texts"] = texts;
+    web.declare("docs", declaration).await;
+    mock.take();
+    let page = json!({ "total": true, "k": 0, "filter": " ", "parameters": { "unused": 1 } });
+    for sought in
+        [json!({}), json!({ "about": "" }), json!({ "about": " ", "text": "", "radius": 0.5 })]
+    {
+        let mut body = page.clone();
+        body.as_object_mut().unwrap().extend(sought.as_object().unwrap().clone());
+        let found = web.ok("docs/search", body).await;
+        assert_eq!((&found["total"], &found["hits"]), (&json!(12), &json!([])), "{sought}");
+    }
+    assert_eq!(mock.texts(), [""; 0]);
+    web.ask("docs/delete", json!({ "filter": "" })).await.fails(400, "filter");
+}

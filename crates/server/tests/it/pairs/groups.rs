@@ -63,6 +63,14 @@ pub(super) fn cases() -> Vec<Case> {
             "search",
             json!({"text": "all", "columns": [], "facets": facets}),
         );
+        for group_by in ["n", "long"] {
+            let body = json!({"text": "all", "facets": facets, "group_by": group_by, "count_groups": true});
+            add(format!("groups of {group_by} in facets of {first}"), "search", body);
+        }
+        if first != "long" {
+            let facets = vec![format!("min_max({first})"); FACETS_MAX];
+            add(format!("min_max of {first}"), "search", json!({"text": "all", "facets": facets}));
+        }
     }
     cases
 }

@@ -10,6 +10,8 @@ fn a_page_has_a_total_facets_an_order_and_snippets() {
     desk.shows("search -c c --text dog --total -k 1", "2 matches");
     desk.shows("search -c c --text dog~cats --facet tags", "cats");
     desk.shows("search -c c --text sleep --snippets 12 --columns v", "«sleeps»");
+    desk.shows("search -c c --text dog -k 0 --group-by body --count-groups", "2 matches");
+    desk.refuses("search -c c --text dog --facet min_max(body)", "is for numbers");
     desk.refuses("search -c c --text dog --facet bodi", "body");
     desk.refuses("search -c c --text dog --facet id", "cannot count by `id`");
     desk.refuses("search -c c --text dog --rerank marco", "marco");
@@ -46,6 +48,7 @@ fn prose_is_told_from_rows() {
     assert_eq!(desk.json("import -c prose prose")[0]["added"], 1);
     assert_eq!(desk.json("import -c prose prose")[0]["unchanged"], 1);
     assert_eq!(desk.json("import -c stems --language english prose")[0]["added"], 1);
+    desk.shows("search -c stems --text the~fish --total", "0 matches");
     desk.refuses("import -c other prose/a.txt", "--documents takes a file as prose");
 
     desk.put("words/a.txt", "cat 0.5 1.5\ndog 1.5 0.5\n").put("words/manual.pdf", "");
