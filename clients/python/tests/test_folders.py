@@ -112,6 +112,12 @@ def test_a_row_that_was_deleted_comes_back(db: Database, tmp_path: Path, importe
     assert rows_of(db, "text") == [("a",), ("b",)]
 
 
+def test_names_that_read_alike_are_refused(tmp_path: Path, imported: Import) -> None:
+    folder = filled(tmp_path / "docs", {"a\udcfe.md": "One.", "a\udcff.md": "Two."})
+    with pytest.raises(InvalidArgument, match="is not in UTF-8.*rename"):
+        imported(folder)
+
+
 def test_what_is_left_out_is_named(db: Database, tmp_path: Path, imported: Import) -> None:
     filled(tmp_path, {".git/HEAD": "", ".gitignore": "node_modules/\n*.txt\n", "far/a.md": "a"})
     names = ["a.md", "b.txt", "c/d.md", "c/e.txt", "c/old.md", "node_modules/x/f.md", "old.md"]
@@ -149,6 +155,7 @@ def test_a_folder_that_git_wholly_ignores_is_taken(
 
 PAGE = """<!doctype html><meta charset="windows-1251"><title>Цены &amp; more</title>
 <style>p { color: red }</style><nav><a href="/">Home</a></nav><script>track()</script>
+<div role="navigation">Index</div><table summary="Navigation header"><tr><th>Prev</th></tr></table>
 <h1>Limits<a href="#limits">¶</a></h1><p>Set <a href="/x">max_size</a> to $5 [net].<img src="a.png">
 """
 

@@ -155,13 +155,14 @@ def test_an_untouched_page_asks_no_model(shop: vicinal.Collection) -> None:
     def fail(*_: object) -> list[int]:
         raise AssertionError
 
-    facets = [Facet("brand", filter=""), Facet("min_max(price)"), "min_max(day)"]
+    facets = [Facet("brand", filter=""), Facet("min_max(price)"), Facet("min_max(day)")]
     page = shop.search(
         " ", text="", k=0, rerank=fail, radius=0.5, facets=facets, filter="", parameters={"x": 1}
     )
     assert (page.total, len(page), page.facets["price"]) == (600, 0, {"min": 0, "max": 599})
     assert page.facets["day"]["max"] == datetime(2026, 2, 1, tzinfo=UTC)
     assert shop.search(total=True, filter="id < {n}", parameters={"n": 3, "x": 1}).total == 3
+    assert shop.search("", text="thing", total=True, text_weight=2).total == 300
     assert shop.search(text="none", facets=["min_max(price)"]).facets == {"price": {}}
 
 

@@ -25,6 +25,9 @@ use vicinal_types::limits::K_MAX;
 /// Rows per page. This keeps pages few, and each far below the message size limit.
 const PAGE_ROWS: u32 = 4_096;
 
+/// A title and a text fit into 80 characters.
+const FAVOURED_COLUMNS_MAX: usize = 2;
+
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
 Examples:
@@ -207,8 +210,9 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let search = if args.highlight { search.highlight() } else { search };
         let search = search.snippets(args.snippets.unwrap_or(0));
         let wanted = if args.all { usize::MAX } else { args.search.k as usize };
+        let favoured = favoured_columns(&collection, args).await;
         if wanted > K_MAX {
-            return walk(search, wanted, args).await;
+            return walk(search, wanted, &favoured, args).await;
         }
         let found = search.send().await?;
         if let Some(expected) = &found.report.recall
@@ -229,7 +233,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         if args.json {
             print_json(&found, usize::MAX, args)?;
         } else {
-            print_table(&[found], usize::MAX, args)?;
+            print_table(&[found], usize::MAX, &favoured, args)?;
         }
         if let Some(matches) = matches {
             page::print(&matches, &collection, args.json.into()).await?;
@@ -238,8 +242,25 @@ pub fn run(args: &Args) -> Result<(), Failure> {
     })
 }
 
+/// The columns that a narrow terminal should show: the first of the first text index, unless the user has named any.
+async fn favoured_columns(collection: &Collection, args: &Args) -> Vec<String> {
+    if args.json || !output::is_terminal() || args.search.columns != ["*"] {
+        return Vec::new();
+    }
+    // Without them the table is still right, and the search reports what is wrong.
+    let indexes = collection.describe().await.ok().and_then(|described| described.texts);
+    let columns =
+        indexes.into_iter().flat_map(|texts| texts.indexes).take(1).flat_map(|index| index.columns);
+    columns.take(FAVOURED_COLUMNS_MAX).map(|column| column.name).collect()
+}
+
 /// Reads the `wanted` nearest rows in pages. JSON is printed page by page, a table only at the end.
-async fn walk(search: Search<OneTree>, wanted: usize, args: &Args) -> Result<(), Failure> {
+async fn walk(
+    search: Search<OneTree>,
+    wanted: usize,
+    favoured: &[String],
+    args: &Args,
+) -> Result<(), Failure> {
     let form = output::Form::from(args.json);
     let mut pages = search.k(PAGE_ROWS).pages();
     let (mut left, mut all, mut missing_rows) = (wanted, Vec::new(), BTreeSet::new());
@@ -256,7 +277,7 @@ async fn walk(search: Search<OneTree>, wanted: usize, args: &Args) -> Result<(),
         }
     }
     if form == output::Form::Text {
-        print_table(&all, wanted, args)?;
+        print_table(&all, wanted, favoured, args)?;
     }
     print_missing(&Vec::from_iter(missing_rows), form)
 }
@@ -292,21 +313,31 @@ fn print_json(found: &Found<Ranked>, limit: usize, args: &Args) -> Result<(), Fa
     Ok(())
 }
 
+/// Says why there are no hits.
+fn note_nothing(pages: &[Found<Ranked>], search: &SearchArgs) {
+    if search.k == 0 {
+        return;
+    }
+    let wanted = if search.question.is_dense() { "" } else { "matches, " };
+    output::note(format_args!(
+        "nothing found: no row {wanted}passes the filter and is within the bounds, or there are none"
+    ));
+    if search.offset > 0 && pages.iter().any(|found| !found.hits.stages.is_empty()) {
+        output::note(
+            "a tree has only `depth` rows of each ranking; raise it for a larger --offset, or add --total",
+        );
+    }
+}
+
 /// Prints the first `limit` hits of all pages.
-fn print_table(pages: &[Found<Ranked>], limit: usize, args: &Args) -> Result<(), Failure> {
+fn print_table(
+    pages: &[Found<Ranked>],
+    limit: usize,
+    favoured: &[String],
+    args: &Args,
+) -> Result<(), Failure> {
     let Some(first) = pages.first().filter(|found| !found.hits.rows.is_empty()) else {
-        if args.search.k == 0 {
-            return Ok(());
-        }
-        let wanted = if args.search.question.is_dense() { "" } else { "matches, " };
-        output::note(format_args!(
-            "nothing found: no row {wanted}passes the filter and is within the bounds, or there are none"
-        ));
-        if args.search.offset > 0 && pages.iter().any(|found| !found.hits.stages.is_empty()) {
-            output::note(
-                "a tree has only `depth` rows of each ranking; raise it for a larger --offset",
-            );
-        }
+        note_nothing(pages, &args.search);
         return Ok(());
     };
     let names = shown_names(&first.hits.rows);
@@ -322,7 +353,7 @@ fn print_table(pages: &[Found<Ranked>], limit: usize, args: &Args) -> Result<(),
     let numbers = ["score"].into_iter().chain(stages.iter().map(String::as_str)).chain(["id"]);
     let heads = group.into_iter().chain(numbers.map(|head| (head, Align::Right)));
     let columns: Vec<_> = heads.chain(columns).collect();
-    let mut grid = Grid::new(&columns);
+    let mut grid = Grid::new(&columns).favouring(favoured);
     let rows =
         pages.iter().flat_map(|found| (0..found.hits.scores.len()).map(move |row| (found, row)));
     let groups: Vec<_> = pages.iter().flat_map(groups).collect();

@@ -90,13 +90,18 @@ impl Folder {
     /// Lists a folder.
     ///
     /// # Errors
-    /// If a part of it cannot be read, or a pattern of the rules is malformed.
+    /// If a part of it cannot be read, two documents would get one name, or a pattern of the rules is malformed.
     pub fn list(path: &Path, rules: Rules<'_>) -> Result<Self, ListError> {
         let real = path.canonicalize().map_err(|error| ListError::at(path, error))?;
         let name = rules.prefix.map_or_else(|| name_of(path, &real), str::to_owned);
         let folder = Self { name: name.clone(), documents: Vec::new(), left_out: LeftOut::new() };
         let mut walk = Walk { rules, ignores: Ignores::new(&real, rules)?, folder };
         walk.enter(&Entry { path: path.to_owned(), real, name, is_below_ignored: false })?;
+        let mut names = BTreeSet::new();
+        if let Some(twin) = walk.folder.documents.iter().find(|it| !names.insert(&it.name)) {
+            let cause = "its name or another is not in UTF-8, and both read alike; rename one";
+            return Err(ListError::at(&twin.path, cause));
+        }
         Ok(walk.folder)
     }
 
@@ -131,7 +136,9 @@ impl Document {
 impl Walk<'_> {
     fn enter(&mut self, folder: &Entry) -> Result<(), ListError> {
         let unread = |error| ListError::at(&folder.path, error);
-        let entries = folder.path.read_dir().map_err(unread)?;
+        let entries = folder.path.read_dir().map_err(|error| {
+            ListError::at(&folder.path, format_args!("{error}; make it readable, or exclude it"))
+        })?;
         let mut entries = entries.collect::<Result<Vec<_>, _>>().map_err(unread)?;
         entries.sort_by_cached_key(std::fs::DirEntry::file_name);
         self.ignores.enter(&folder.real)?;

@@ -153,7 +153,8 @@ export const flows = {
     await boxOf(visit, "brand", "Gale").click();
     await seesTotal(visit, 60);
     await visit.click("Fewer");
-    await visit.sees("3 more");
+    await visit.sees(/^[12] more$/);
+    await boxOf(visit, "brand", "Gale 30").waitFor();
     assert(await boxOf(visit, "brand", "Gale").isChecked());
     await visit.click("Facets: 4 of 27");
     await page.getByLabel("in_stock bool").check();

@@ -126,6 +126,10 @@ class Listing:
             return Reason.LINKED_FOLDER if os.path.isdir(entry) else Reason.OTHER_KIND
         elif kind in CONVERTED and not self._converts:
             return Reason.NOT_CONVERTED
+        elif name in self.documents:
+            raise InvalidArgument(
+                f"the name of `{name}` or another is not in UTF-8, and both read alike; rename one"
+            )
         else:
             self.documents[name] = Document(Path(entry.path), name, kind)
         return None

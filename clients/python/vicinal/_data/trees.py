@@ -28,12 +28,14 @@ def is_tree(vector: object) -> bool:
 
 def top_stage(vector: object, text: str | None, options: SearchOptions) -> Stage:
     weight, depth, model = options.get("text_weight"), options.get("depth"), options.get("rerank")
-    is_untouched = all(it is None or isinstance(it, str) and is_blank(it) for it in (vector, text))
-    if is_untouched and has_page(options):
-        # No model is asked about nothing.
+    # No model is asked about nothing.
+    is_blank_sentence = isinstance(vector, str) and is_blank(vector) and has_page(options)
+    if (is_blank_sentence or vector is None) and is_blank(text) and has_page(options):
         return Text("")
     given = [name for name in ("fuse", "text_weight") if options.get(name) is not None]
-    if given and (vector is None or text is None):
+    if is_blank_sentence:
+        vector = None
+    elif given and (vector is None or text is None):
         raise InvalidArgument(f"`{given[0]}` goes with both a vector and `text`")
     if vector is None and text is not None:
         stage: Stage = Text(text)
@@ -42,7 +44,7 @@ def top_stage(vector: object, text: str | None, options: SearchOptions) -> Stage
         if text is not None:
             stage = Fuse(stage, Text(text, weight=weight), method=options.get("fuse") or "rrf")
     if model is not None:
-        question = text or (vector if isinstance(vector, str) else None)
+        question = vector if isinstance(vector, str) and is_blank(text) else text or None
         if question is None:
             raise InvalidArgument("`rerank` needs a question: `text`, a sentence, or a `Rerank`")
         return Rerank(question, stage, model=model, depth=depth)

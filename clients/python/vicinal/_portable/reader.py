@@ -12,6 +12,8 @@ from typing import Any
 
 # Their content is not the page's own text.
 _SKIPPED = ["script", "style", "noscript", "template", "svg", "nav", "iframe", "button", "img"]
+# The summaries by which DocBook marks its menus. Sphinx has a role for them.
+_MENUS = ["Navigation header", "Navigation footer"]
 # The text of a link that only gives a heading's address.
 _ANCHORS = ("¶", "#", "§")
 _LIGATURES = dict(enumerate(["ff", "fi", "fl", "ffi", "ffl", "st", "st"], 0xFB00))
@@ -29,7 +31,8 @@ def _library(name: str) -> Any:
 
 def _html(data: bytes) -> tuple[str | None, str]:
     page = _library("bs4").BeautifulSoup(data.decode(), "html.parser")
-    for tag in page(_SKIPPED):
+    menus = page(["table", "div", "ul"], role="navigation") + page("table", summary=_MENUS)
+    for tag in page(_SKIPPED) + menus:
         tag.extract()
     titles = [" ".join(tag.extract().get_text().split()) for tag in page("title")]
     for link in page("a"):

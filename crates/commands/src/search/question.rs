@@ -323,8 +323,9 @@ impl Question {
     }
 
     fn rerank(&self) -> Option<v1::Rerank> {
-        let (model, question) =
-            (self.order.rerank.clone()?, self.text().or_else(|| self.about.clone())?);
+        let model = self.order.rerank.clone()?;
+        let text = self.text().filter(|text| self.about.is_none() || !text.trim().is_empty());
+        let question = text.or_else(|| self.about.clone())?;
         Some(v1::Rerank {
             question,
             model,

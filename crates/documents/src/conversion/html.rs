@@ -38,6 +38,9 @@ pub(super) fn convert(page: &str) -> Result<Converted, Unread> {
             let text = all.walk_children_content(element.node, element.context);
             (!ANCHORS.contains(&text.trim())).then(|| text.into())
         })
+        .add_handler(vec!["table", "div", "ul"], |all: &dyn Handlers, element: &Element<'_>| {
+            if is_navigation(element) { None } else { all.fallback(element) }
+        })
         .build();
     let text = without_escapes(&converter.convert(page).map_err(Unread::damaged)?);
     // Otherwise a heading would differ from the same title.
@@ -46,6 +49,13 @@ pub(super) fn convert(page: &str) -> Result<Converted, Unread> {
         .get()
         .map(|title| Vec::from_iter(without_escapes(title).split_whitespace()).join(" "));
     Ok(Converted { title: title.filter(|title| !title.is_empty()), text })
+}
+
+/// Sphinx marks its menus by a role, and DocBook by the summary of a table.
+fn is_navigation(element: &Element<'_>) -> bool {
+    let has =
+        |name, values: &[&str]| element.node.attr(name).is_some_and(|own| values.contains(&&*own));
+    has("role", &["navigation"]) || has("summary", &["Navigation header", "Navigation footer"])
 }
 
 /// `max\_size` would not be found as `max_size`. A backslash stays where it keeps a line from being

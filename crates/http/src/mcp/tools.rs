@@ -290,6 +290,10 @@ impl Tool {
                 other if is_optional && is_empty(value) && other != "text" => {}
                 "collection" => target.collection = read(value).map_err(placed)?,
                 "database" => target.database = read(value).map_err(placed)?,
+                // The search says when it may have no hits.
+                "k" if read(value).is_ok_and(|count: u32| count == 0) => {
+                    arguments.insert("k".to_owned(), typed.into_owned());
+                }
                 "k" | "limit" | "group_size"
                     if !read(value).is_ok_and(|count: u32| (1..=ROWS_MAX).contains(&count)) =>
                 {
@@ -338,7 +342,13 @@ fn for_agents(key: &str, mut schema: Value) -> Value {
             json!({ "type": "array", "items": { "type": "string" } }),
             "Count all matches by these columns, paths such as `meta.brand`, or units such as `month(created)`. `min_max(price)` gives the least and the greatest value.",
         ),
-        "k" | "limit" => described(count, &format!("How many to return. Default: {ROWS}.")),
+        "k" => described(
+            json!({ "type": "integer", "minimum": 0, "maximum": ROWS_MAX }),
+            &format!(
+                "How many to return. Default: {ROWS}. With `total` or `facets`, 0 gives only the counts."
+            ),
+        ),
+        "limit" => described(count, &format!("How many to return. Default: {ROWS}.")),
         "filter" => described(json!({ "type": "string" }), FILTERS),
         "text" => {
             described(json!({ "type": "string" }), "Words to rank by. Plain words work best.")

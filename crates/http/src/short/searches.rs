@@ -225,7 +225,9 @@ impl Options {
         text: Option<String>,
         trees: &mut Trees<'_>,
     ) -> Result<v1::Query> {
-        let question = text.as_ref().or(near.and_then(|near| near.about.as_ref()));
+        let about = near.and_then(|near| near.about.as_ref());
+        let question =
+            text.as_ref().filter(|text| about.is_none() || !text.trim().is_empty()).or(about);
         let rerank = self.rerank.clone().map(|model| {
             let question = question
                 .cloned()

@@ -6,19 +6,33 @@ use vicinal_api::v1::filter::Form;
 use vicinal_api::v1::query::Kind;
 
 /// Drops blank filters. If all matches are wanted, a tree that only has blank questions becomes a blank text,
-/// which matches all rows and calls no model.
+/// which matches all rows and calls no model. Beside other questions, a blank sentence is dropped.
 pub(super) fn drop_blanks(batch: &mut v1::SearchBatchRequest) {
     let filters = batch.facets.iter_mut().map(|facet| &mut facet.filter).chain([&mut batch.filter]);
     for filter in filters {
         filter.take_if(|filter| matches!(&filter.form, Some(Form::Text(text)) if is_blank(text)));
     }
-    if !convert::wants_all_matches(batch) {
+    // A part reads a tree as its leader does, which may be of an earlier release.
+    if !convert::wants_all_matches(batch) || !batch.round.is_empty() {
         return;
     }
-    for tree in batch.queries.iter_mut().filter(|tree| asks_nothing(tree) && calls_model(tree)) {
-        let kind = Some(Kind::Text(first_text(tree).cloned().unwrap_or_default()));
-        *tree = v1::Query { kind, filter: tree.filter.take(), ..Default::default() };
+    for tree in &mut batch.queries {
+        let is_text = matches!(tree.kind, Some(Kind::Text(_))) && tree.inputs.is_empty();
+        if asks_nothing(tree) && !is_text {
+            let kind = Some(Kind::Text(first_text(tree).cloned().unwrap_or_default()));
+            *tree = v1::Query { kind, filter: tree.filter.take(), ..Default::default() };
+        }
+        drop_blank_sentences(tree);
     }
+}
+
+fn drop_blank_sentences(stage: &mut v1::Query) {
+    let is_blank_sentence =
+        |input: &v1::Query| matches!(input.kind, Some(Kind::Nearest(_))) && asks_nothing(input);
+    if matches!(stage.kind, Some(Kind::Fuse(_))) && !stage.inputs.iter().all(is_blank_sentence) {
+        stage.inputs.retain(|input| !is_blank_sentence(input));
+    }
+    stage.inputs.iter_mut().for_each(drop_blank_sentences);
 }
 
 /// Whether all questions of a tree are blank, and only its top has a filter.
@@ -28,17 +42,11 @@ fn asks_nothing(stage: &v1::Query) -> bool {
         Some(Kind::Nearest(nearest)) => {
             nearest.vector.is_none() && nearest.text.as_deref().is_some_and(is_blank)
         }
-        Some(Kind::Rerank(rerank)) => is_blank(&rerank.question),
-        Some(Kind::Fuse(_) | Kind::Formula(_) | Kind::Diverse(_)) => true,
+        Some(Kind::Rerank(rerank)) => is_blank(&rerank.question) && !stage.inputs.is_empty(),
+        Some(Kind::Fuse(_) | Kind::Formula(_) | Kind::Diverse(_)) => !stage.inputs.is_empty(),
         Some(Kind::Recommend(_)) | None => false,
     };
     is_own_blank && stage.inputs.iter().all(|input| input.filter.is_none() && asks_nothing(input))
-}
-
-fn calls_model(stage: &v1::Query) -> bool {
-    matches!(&stage.kind, Some(Kind::Nearest(_)))
-        || matches!(&stage.kind, Some(Kind::Rerank(rerank)) if !rerank.model.is_empty())
-        || stage.inputs.iter().any(calls_model)
 }
 
 fn first_text(stage: &v1::Query) -> Option<&v1::Text> {

@@ -13,6 +13,10 @@ const PADDING: usize = 2;
 const TEXT_WIDTH_MIN: usize = 12;
 const NUMBER_WIDTH_MIN: usize = 36;
 
+/// What a favoured column gets at least. A column of the second width at most is never left out for one.
+const FAVOURED_WIDTH_MIN: usize = 24;
+const NARROW_WIDTH_MAX: usize = 12;
+
 /// A text that goes on in further lines gets at least this much.
 const WRAPPED_WIDTH_MIN: usize = 30;
 
@@ -34,6 +38,14 @@ pub struct Grid {
     width: Option<usize>,
     /// If nothing may be lost: the headings of the columns that name a row.
     keys: Option<&'static [&'static str]>,
+    /// The headings of the columns that get their room before others.
+    favoured: Vec<String>,
+}
+
+/// The widths that a column may have.
+struct Span {
+    least: usize,
+    whole: usize,
 }
 
 impl Grid {
@@ -41,7 +53,7 @@ impl Grid {
     pub fn new(columns: &[(&str, Align)]) -> Self {
         let aligns = columns.iter().map(|(_, align)| *align).collect();
         let width = terminal_width().map(usize::from);
-        let mut grid = Self { aligns, lines: Vec::new(), width, keys: None };
+        let mut grid = Self { aligns, lines: Vec::new(), width, keys: None, favoured: Vec::new() };
         grid.row(columns.iter().map(|(name, _)| name.to_uppercase()));
         grid
     }
@@ -51,6 +63,12 @@ impl Grid {
     #[must_use]
     pub fn whole(self, keys: &'static [&'static str]) -> Self {
         Self { keys: Some(keys), ..self }
+    }
+
+    /// Gives some columns their room in a terminal first. Only narrow numbers before them come earlier.
+    #[must_use]
+    pub fn favouring(self, names: &[String]) -> Self {
+        Self { favoured: names.iter().map(|name| name.to_uppercase()).collect(), ..self }
     }
 
     /// Adds a row.
@@ -68,9 +86,14 @@ impl Grid {
 
     /// Prints the table to standard output.
     pub fn print(&self) -> Result<(), Failure> {
-        let widths = self.widths();
-        line(self.text(&widths))?;
-        let left_out = &self.lines[0][widths.len()..];
+        let mut shown = self.with_room();
+        let fitting = (shown.len() < self.aligns.len()).then(|| self.only(&shown));
+        let fitting = fitting.as_ref().unwrap_or(self);
+        let widths = fitting.widths();
+        line(fitting.text(&widths))?;
+        shown.truncate(widths.len());
+        let others = (0..self.aligns.len()).filter(|at| !shown.contains(at));
+        let left_out = Vec::from_iter(others.map(|at| self.lines[0][at].as_str()));
         if left_out.is_empty() {
             return Ok(());
         }
@@ -89,11 +112,40 @@ impl Grid {
         // If only these had room, they would take it again.
         let repeats = !(0..shown).all(is_key);
         let kept = (0..self.aligns.len()).filter(|at| *at >= shown || repeats && is_key(*at));
-        let kept = Vec::from_iter(kept);
+        self.only(&Vec::from_iter(kept))
+    }
+
+    /// The columns that have room beside the favoured ones, ascending. Without any, all may try.
+    fn with_room(&self) -> Vec<usize> {
+        let mut all = Vec::from_iter(0..self.aligns.len());
+        let is_favoured = |at: &usize| self.favoured.contains(&self.lines[0][*at]);
+        let (Some(mut room), Some(first)) = (self.width, all.iter().copied().find(is_favoured))
+        else {
+            return all;
+        };
+        let is_narrow = |at: usize| {
+            at < first && self.aligns[at] == Align::Right && self.span(at).whole <= NARROW_WIDTH_MAX
+        };
+        all.sort_by_key(|at| (*at > 0 && !is_narrow(*at), !is_favoured(at)));
+        all.retain(|at| {
+            let left = room.checked_sub(self.span(*at).least + PADDING);
+            room = left.unwrap_or(room);
+            left.is_some() || *at == 0
+        });
+        all.sort_unstable();
+        all
+    }
+
+    fn only(&self, kept: &[usize]) -> Self {
         let cells =
             |all: &Vec<String>| kept.iter().filter_map(|at| all.get(*at).cloned()).collect();
         let aligns = kept.iter().map(|at| self.aligns[*at]).collect();
-        Self { aligns, lines: self.lines.iter().map(cells).collect(), ..*self }
+        Self {
+            aligns,
+            lines: self.lines.iter().map(cells).collect(),
+            favoured: self.favoured.clone(),
+            ..*self
+        }
     }
 
     fn text(&self, widths: &[usize]) -> String {
@@ -123,18 +175,28 @@ impl Grid {
         }
     }
 
+    fn span(&self, column: usize) -> Span {
+        let heading = &self.lines[0][column];
+        let text_min = match self.keys {
+            Some(_) => WRAPPED_WIDTH_MIN,
+            None if self.favoured.contains(heading) => FAVOURED_WIDTH_MIN,
+            None => TEXT_WIDTH_MIN,
+        };
+        let cells = self.lines.iter().filter_map(|cells| cells.get(column));
+        let whole = cells.map(|text| measure_text_width(text)).max().unwrap_or(0);
+        let least = whole.min(match self.aligns[column] {
+            Align::Left => measure_text_width(heading).max(text_min),
+            Align::Right => NUMBER_WIDTH_MIN,
+        });
+        Span { least, whole }
+    }
+
     /// The width of each column that is shown.
     fn widths(&self) -> Vec<usize> {
         let Some(room) = self.width else { return vec![usize::MAX; self.aligns.len()] };
-        let text_min = self.keys.map_or(TEXT_WIDTH_MIN, |_| WRAPPED_WIDTH_MIN);
         let (mut columns, mut used) = (Vec::new(), 0);
-        for (at, align) in self.aligns.iter().enumerate() {
-            let cells = self.lines.iter().filter_map(|cells| cells.get(at));
-            let whole = cells.map(|text| measure_text_width(text)).max().unwrap_or(0);
-            let least = whole.min(match align {
-                Align::Left => measure_text_width(&self.lines[0][at]).max(text_min),
-                Align::Right => NUMBER_WIDTH_MIN,
-            });
+        for at in 0..self.aligns.len() {
+            let Span { least, whole } = self.span(at);
             used += least + PADDING;
             if used > room && at > 0 {
                 break;
@@ -160,6 +222,22 @@ mod tests {
         let gloss = "a body of water, 湖, with land all around";
         grid.row(["0.98765", "la\u{202e}ke\n", gloss, "noun.object"].map(String::from));
         grid.text(&grid.widths()).lines().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn issue_97_favoured_columns_get_room_before_a_long_id() {
+        let (number, text) = (Align::Right, Align::Left);
+        let columns =
+            [("score", number), ("id", number), ("path", text), ("heading", text), ("text", text)];
+        for (id_width, room, expected) in
+            [(32, 80, &[0, 2, 3, 4][..]), (32, 120, &[0, 1, 2, 3, 4]), (5, 70, &[0, 1, 3, 4])]
+        {
+            let grid = Grid { width: Some(room), ..Grid::new(&columns) };
+            let mut grid = grid.favouring(&["heading".into(), "text".into()]);
+            grid.row([6, id_width, 30, 60, 200].map(|width| "x".repeat(width)));
+            assert_eq!(grid.with_room(), expected);
+            assert_eq!(grid.only(expected).widths().len(), expected.len());
+        }
     }
 
     #[test]

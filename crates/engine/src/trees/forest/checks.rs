@@ -18,6 +18,11 @@ pub(super) fn check_common(schema: &Schema, search: &TreeSearch) -> Result<()> {
             "a snippet has at most {SNIPPET_CHARACTERS_MAX} characters"
         )));
     }
+    if common.k == 0 {
+        return Err(Error::invalid(format!(
+            "k 0 is not between 1 and {K_MAX}; for the counts alone, ask for `total` or `facets` without a cursor"
+        )));
+    }
     check_window(common)?;
     if page.counts_groups && common.group_by.is_none() {
         return Err(Error::invalid("`count_groups` needs `group_by`"));

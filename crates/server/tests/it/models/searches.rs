@@ -138,6 +138,15 @@ async fn issue_97_a_page_before_anything_is_typed_calls_no_model() {
         let found = web.ok("docs/search", body).await;
         assert_eq!((&found["total"], &found["hits"]), (&json!(12), &json!([])), "{sought}");
     }
+    for (sought, total) in [
+        (json!({ "text": "", "formula": "score + 1" }), 12),
+        (json!({ "text": "", "diverse": true }), 12),
+        (json!({ "text": "7", "about": "" }), 1),
+    ] {
+        let mut body = sought.clone();
+        body["total"] = json!(true);
+        assert_eq!(web.ok("docs/search", body).await["total"], total, "{sought}");
+    }
     assert_eq!(mock.texts(), [""; 0]);
     web.ask("docs/delete", json!({ "filter": "" })).await.fails(400, "filter");
 }

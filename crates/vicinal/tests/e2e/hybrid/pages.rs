@@ -18,6 +18,17 @@ fn a_page_has_a_total_facets_an_order_and_snippets() {
 }
 
 #[test]
+fn min_max_gives_the_ends_of_a_slider() {
+    let desk = Desk::new();
+    desk.put("shop.csv", "id,title,price\n1,oak chair,90.5\n2,chair,25\n3,hair clip,1\n");
+    desk.run("import -c shop --text title shop.csv");
+    let search = "search -c shop --text chair --typos -k 0 --facet min_max(price)";
+    desk.shows(search, "price: from 25 to 90.5");
+    let ends = &desk.json(search)[0]["facets"][0];
+    assert_eq!([&ends["min"], &ends["max"]], [25.0, 90.5]);
+}
+
+#[test]
 #[expect(clippy::disallowed_methods, reason = "a user deletes a file")]
 fn a_second_import_of_a_folder_writes_only_what_has_changed() {
     let desk = Desk::new();
