@@ -246,11 +246,13 @@ impl Look<'_> {
         };
         vertices.clear();
         vertices.extend(rows.iter().map(|row| of_rows[*row as usize]));
-        let mut later = vertices.chunks(RECORDS_AT_ONCE).skip(1);
+        // The later codes are asked for bit by bit while earlier ones are read, which keeps the memory busy.
+        let (first, later) = vertices.split_at(vertices.len().min(CODES_AHEAD));
+        shared.ask(first);
+        let mut later = later.chunks(RECORDS_AT_ONCE);
         for (some, rows) in vertices.chunks(RECORDS_AT_ONCE).zip(rows.chunks(RECORDS_AT_ONCE)) {
-            shared.ask(later.next().unwrap_or_default());
             let keys = &mut [0.0; RECORDS_AT_ONCE][..some.len()];
-            shared.estimate(views, some, keys);
+            shared.estimate_before(views, (some, later.next().unwrap_or_default()), keys);
             for (&key, &row) in keys.iter().zip(rows) {
                 if key <= nearest.bound {
                     nearest.offer(Ranked::new(key, row));
