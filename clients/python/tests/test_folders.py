@@ -113,7 +113,7 @@ def test_a_row_that_was_deleted_comes_back(db: Database, tmp_path: Path, importe
 
 
 def test_names_that_read_alike_are_refused(tmp_path: Path, imported: Import) -> None:
-    folder = filled(tmp_path / "docs", {"a\udcfe.md": "One.", "a\udcff.md": "Two."})
+    folder = filled(tmp_path / "docs", {f"a{chr(0xDC00 + byte)}.md": "Text." for byte in b"\xfe\xff"})
     with pytest.raises(InvalidArgument, match="is not in UTF-8.*rename"):
         imported(folder)
 

@@ -218,6 +218,20 @@ impl Options {
         names.chain(diverse).chain(self.expression.iter().map(v1::Filter::encoded_len)).sum()
     }
 
+    /// Its question is the text, unless only the sentence says something.
+    fn reranker(
+        &self,
+        text: Option<&String>,
+        about: Option<&String>,
+    ) -> Result<Option<v1::Rerank>> {
+        let Some(model) = self.rerank.clone() else { return Ok(None) };
+        let question = text.filter(|text| about.is_none() || !text.trim().is_empty()).or(about);
+        let question = question
+            .cloned()
+            .ok_or_else(|| at("rerank", "it needs `text` or `about` as its question"))?;
+        Ok(Some(v1::Rerank { question, model, columns: self.rerank_columns.clone(), scored: None }))
+    }
+
     /// The tree that the keys of a body stand for.
     fn tree(
         &self,
@@ -225,20 +239,7 @@ impl Options {
         text: Option<String>,
         trees: &mut Trees<'_>,
     ) -> Result<v1::Query> {
-        let about = near.and_then(|near| near.about.as_ref());
-        let question =
-            text.as_ref().filter(|text| about.is_none() || !text.trim().is_empty()).or(about);
-        let rerank = self.rerank.clone().map(|model| {
-            let question = question
-                .cloned()
-                .ok_or_else(|| at("rerank", "it needs `text` or `about` as its question"))?;
-            Result::<_>::Ok(v1::Rerank {
-                question,
-                model,
-                columns: self.rerank_columns.clone(),
-                scored: None,
-            })
-        });
+        let rerank = self.reranker(text.as_ref(), near.and_then(|near| near.about.as_ref()))?;
         let Self {
             min_words,
             min_percent,
@@ -274,7 +275,7 @@ impl Options {
             sparse: None,
             text: words.text.is_some().then(|| trees.query(&words, "")).transpose()?,
             fuse: self.fuse.unwrap_or_default().0,
-            rerank: rerank.transpose()?,
+            rerank,
             formula: self.expression.clone(),
             diverse,
             depth: self.depth,
