@@ -466,10 +466,11 @@ snapshots:
   # and roles. Whoever can read their hashes in the store can then sign in as any of them.
   access: false
 
-# The models that vector columns may name in `embed`, by name. Each is behind an endpoint that speaks
-# OpenAI's protocol for embeddings. `docs/models.md` has all their settings.
+# The models that vector columns may name in `embed`, by name. The server runs one with a `source`: a
+# folder, or a name on the Hugging Face hub. One with a `url` is behind an endpoint that speaks OpenAI's
+# protocol for embeddings. `docs/models.md` has all their settings.
 #
-#   mini: { url: "http://127.0.0.1:8080/v1", model: all-MiniLM-L6-v2, for: ["default/*"] }
+#   mini: { source: Xenova/all-MiniLM-L6-v2, for: ["default/*"] }
 #   small: { url: "https://api.openai.com/v1", model: text-embedding-3-small, key_file: openai.key }
 models: {}
 

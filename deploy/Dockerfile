@@ -36,7 +36,9 @@ RUN apt-get update -qq \
     && install -d -o 10001 -g 0 -m 0770 /data /backups
 COPY --from=build /src/target/dist/vicinal /usr/bin/vicinal
 COPY configs/vicinal.yaml /etc/vicinal/vicinal.yaml
-ENV VICINAL_STORAGE__DIRECTORY=/data \
+# Models from the Hugging Face hub are kept in the volume, so that a new container needs no download.
+ENV HF_HOME=/data/models \
+    VICINAL_STORAGE__DIRECTORY=/data \
     VICINAL_SERVER__ADDRESS=0.0.0.0:7878 \
     VICINAL_HTTP__ADDRESS=0.0.0.0:7879
 USER 10001:10001

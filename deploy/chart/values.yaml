@@ -13,7 +13,7 @@ resources: # The server takes its memory budget from the limit.
 storage: # The class cannot be changed later. For the size, see "Grow the disks" in the manual.
   size: 20Gi
   className: ""
-config: {} # Settings of the server, as in its configuration file.
+config: {} # Settings of the server, as in its configuration file. Its `models` are downloaded into each pod's volume.
 clusterSecret: "" # The Secret with the entry `cluster`. Empty: NAME.
 init: true # Whether to run the job that founds the cluster.
 stopPauseSeconds: 10 # How long a pod serves on while the Service drops it.

@@ -8,6 +8,7 @@ import * as catalogue from "./flows/catalogue.js";
 import * as cluster from "./flows/cluster.js";
 import * as guards from "./flows/guards.js";
 import * as health from "./flows/health.js";
+import * as meaning from "./flows/meaning.js";
 import * as ranking from "./flows/ranking.js";
 import * as rows from "./flows/rows.js";
 import * as shop from "./flows/shop.js";
@@ -18,7 +19,7 @@ import { launch, openTab, Visit } from "./visit.js";
 /** @typedef {Record<string, (visit: Visit, ...servers: Server[]) => Promise<string | void>>} Flows a flow may return what it has measured */
 
 /** The longest first. @type {Record<string, { start: () => Promise<Server[]>, flows: Flows }>} */
-const FILES = { words, shop, rows, catalogue, health, access, cluster, guards, ranking };
+const FILES = { words, shop, rows, catalogue, health, access, cluster, guards, ranking, meaning };
 
 const wanted = process.argv[3] ?? "";
 const seconds = (/** @type {number} */ since) => `${((performance.now() - since) / 1000).toFixed(1)} s`;

@@ -25,7 +25,9 @@ const HOMES: &[(&str, &[&str])] = &[
     ("forms", &["schemars"]),
     ("gpu", &["cudarc"]),
     ("http", &["prost-reflect", "schemars"]),
+    ("hub", &["reqwest"]),
     ("index", &["faiss", "faiss-sys", "hnsw_rs"]),
+    ("inference", &["rten", "rten-tensor", "tokenizers"]),
     ("models", &["reqwest"]),
     (
         "observe",

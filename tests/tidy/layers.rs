@@ -54,7 +54,9 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("config", &["access", "storage", "types"]),
-    ("models", &["access", "config", "types"]),
+    ("hub", &["access", "types"]),
+    ("models", &["access", "config", "hub", "os", "types"]),
+    ("inference", &["models", "os"]),
     ("observe", &["os", "config", "distance", "types"]),
     ("transport", &["access", "api", "config", "engine", "multiplex", "storage", "types"]),
     (
@@ -162,6 +164,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "client",
             "files",
             "documents",
+            "inference",
             "terminal",
             "commands",
             "admin",

@@ -10,6 +10,7 @@ const ASYNC_HOMES: &[&str] = &[
     "clients/",
     "crates/api/",
     "crates/client/",
+    "crates/hub/",
     "crates/models/",
     "crates/multiplex/",
     "crates/observe/",

@@ -15,6 +15,7 @@ from ._blocking import Database
 from ._build import IS_PORTABLE
 from ._channel import Channel
 from ._program import program
+from ._progress import Meter
 from ._settings import resolve
 from .errors import InvalidArgument, Unavailable
 from .types import ConnectOptions, FilePath
@@ -27,6 +28,7 @@ _SETTINGS: dict[str, object] = {
     "storage.disk_reserve_bytes": 64 << 20,
 }
 _POLL_S = 0.01
+_DOWNLOAD = rb"downloading .*: (\d+) of (\d+) MB"
 _ADDRESS = rb" serves \S+ \(gRPC\) and (\S+) " if IS_PORTABLE else rb" serves (\S+) "
 
 
@@ -64,14 +66,17 @@ class _Server:
 
     def _wait_for_address(self, log: BinaryIO) -> str:
         said = b""
-        while True:
-            has_ended = self._keeper.poll() is not None
-            said += log.read()
-            if has_ended:
-                raise Unavailable(f"the server did not start: {_reason(said)}")
-            if found := re.search(_ADDRESS, said):
-                return found[1].decode()
-            time.sleep(_POLL_S)
+        with Meter(None, "downloading a model", "MB") as meter:
+            while True:
+                has_ended = self._keeper.poll() is not None
+                said += (news := log.read())
+                if has_ended:
+                    raise Unavailable(f"the server did not start: {_reason(said)}")
+                for done, total in re.findall(_DOWNLOAD, news):
+                    meter.show(int(done), int(total))
+                if found := re.search(_ADDRESS, said):
+                    return found[1].decode()
+                time.sleep(_POLL_S)
 
     def serves(self, directory: str) -> bool:
         """Whether it still runs, and its directory was not removed or replaced since."""
@@ -190,6 +195,7 @@ def local(
     directory: FilePath | None = None,
     *,
     settings: Mapping[str, object] | None = None,
+    models: Mapping[str, FilePath] | None = None,
     **options: Unpack[ConnectOptions],
 ) -> LocalDatabase:
     """Starts a server on a free loopback port.
@@ -199,9 +205,15 @@ def local(
     directory: where to keep the data. Without it, or with ":memory:", the data is temporary.
         Calls with the same directory share one server.
     settings: the server's configuration, like {"snapshots.store": "/backups"}.
+    models: those that the server runs, like {"mini": "Xenova/all-MiniLM-L6-v2"}. Each is a folder,
+        or a name on the Hugging Face hub, which is downloaded once. `ServerModel("mini")` uses it.
     The other options are those of `connect`.
     """
     connection, chosen = resolve(None, options, {}), {**_SETTINGS, **(settings or {})}
+    for name, source in (models or {}).items():
+        if not re.fullmatch(r"[a-z][a-z0-9]*([_-][a-z0-9]+)*", name):
+            raise InvalidArgument(f"`{name}` cannot name a model here; write it like `mini_2`")
+        chosen[f"models.{name}.source"] = os.fspath(source)
     if chosen.get("log.level", "info") not in ("info", "debug", "trace"):
         raise InvalidArgument(
             "`log.level` must be info or finer, since the port is read from the log"

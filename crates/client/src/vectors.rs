@@ -28,6 +28,27 @@ impl Client {
         };
         Ok(self.call(message, send).await?.models)
     }
+
+    /// Counts the tokens of up to 16,384 texts, by a model that the server runs. A text that the model
+    /// would cut counts as one more than its `tokens_max`.
+    ///
+    /// # Errors
+    /// `INVALID_ARGUMENT` for a model behind an endpoint.
+    pub async fn count_tokens(
+        &self,
+        collection: &str,
+        model: &str,
+        texts: Vec<String>,
+    ) -> Result<Vec<u32>> {
+        let message = proto::CountTokensRequest {
+            database: self.database(),
+            collection: collection.to_owned(),
+            model: model.to_owned(),
+            texts,
+        };
+        let send = |link: Link, request| link.collections().count_tokens(request);
+        Ok(self.call(message, send).await?.counts)
+    }
 }
 
 impl Collection {

@@ -21,10 +21,11 @@ mod yaml;
 
 pub use settings::{
     AuditConfig, AuditUse, AuthConfig, AuthRequired, Balance, CacheConfig, ClientCertificates,
-    ClusterConfig, Config, ConfigError, DoctorConfig, FlushConfig, GRPC_PORT, GpuConfig, GpuUse,
-    HistoryConfig, HttpConfig, JwtConfig, KeepConfig, LimitsConfig, Loaded, LogConfig, LogFormat,
-    McpConfig, MemoryConfig, MetricsConfig, MilvusConfig, ModelConfig, ProfilesConfig, RaftConfig,
-    SearchConfig, ServerConfig, SlowConfig, SnapshotsConfig, StorageConfig, TieringConfig,
-    TlsConfig, TraceCompression, TraceHeaders, TracesConfig, duration_ms, shown_url, with_port,
+    ClusterConfig, Config, ConfigError, DoctorConfig, Flag, FlushConfig, GRPC_PORT, GpuConfig,
+    GpuUse, HistoryConfig, HttpConfig, JwtConfig, KeepConfig, LimitsConfig, Loaded, LogConfig,
+    LogFormat, McpConfig, MemoryConfig, MetricsConfig, MilvusConfig, ModelConfig, ProfilesConfig,
+    RaftConfig, SearchConfig, ServerConfig, SlowConfig, SnapshotsConfig, StorageConfig,
+    TieringConfig, TlsConfig, TraceCompression, TraceHeaders, TracesConfig, duration_ms, shown_url,
+    with_port,
 };
 pub use yaml::{parse_yaml, yaml_text};

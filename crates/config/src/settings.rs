@@ -25,6 +25,7 @@ pub use cluster::{GRPC_PORT, with_port};
 pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
 pub use http::{HttpConfig, McpConfig};
+pub use load::Flag;
 pub use milvus::MilvusConfig;
 pub use models::ModelConfig;
 pub use monitoring::{

@@ -89,6 +89,7 @@ const TABLE: &[Row] = &[
     unary("Collections.DropDatabase", OnObject(Manage), Manages),
     unary("Collections.ListDatabases", OnObject(Read), Reads),
     unary("Collections.ListModels", OnObject(Read), Reads),
+    unary("Collections.CountTokens", OnObject(Write), Reads),
     unary("Admin.Stats", OnObject(Manage), Reads),
     unary("Admin.Windows", OnEverything(Admin), Watches),
     unary("Admin.Slow", OnEverything(Admin), Watches),

@@ -136,6 +136,11 @@ impl Shape {
         let elements: Option<Vec<f32>> =
             if json.starts_with('"') { unpacked(json) } else { serde_json::from_str(json).ok() };
         let elements = elements.ok_or("an embedding that is neither finite numbers nor base64")?;
+        self.checked(elements)
+    }
+
+    /// Takes a vector that a column can store, or says what it is instead.
+    pub(crate) fn checked(self, elements: Vec<f32>) -> Result<Vector, String> {
         let len = elements.len();
         if let Some(dim) = self.dim.filter(|dim| *dim != len) {
             return Err(format!("a vector of {len} dimensions for a column of {dim}"));

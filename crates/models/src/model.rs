@@ -4,9 +4,11 @@ mod calls;
 mod identity;
 mod protocol;
 mod sharing;
+mod way;
 
 use crate::answer::Vector;
-use crate::endpoint::{Endpoint, Quoting};
+use crate::endpoint::Quoting;
+use crate::local;
 use calls::Lane;
 use identity::Identity;
 use moka::policy::EvictionPolicy;
@@ -20,9 +22,10 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-use vicinal_config::{ConfigError, ModelConfig};
+use vicinal_config::ModelConfig;
 use vicinal_types::limits::EMBEDDED_BYTES_MAX;
 use vicinal_types::{Clock, Error, ErrorKind, Result};
+pub(crate) use way::Way;
 
 /// Searches have so many times the calls of rows, unless the settings say how many.
 const QUERY_CALLS_FACTOR: usize = 8;
@@ -38,7 +41,8 @@ type CacheKey = (String, String);
 pub struct Model {
     name: String,
     config: ModelConfig,
-    endpoint: Endpoint,
+    way: Way,
+    is_reranker: bool,
     /// Guards what the endpoint is known to speak. Rank: a leaf.
     protocol: Mutex<Protocol>,
     clock: Arc<dyn Clock>,
@@ -126,11 +130,9 @@ type Numbered = (usize, String);
 type Outcome = (usize, Result<Vector, String>);
 
 impl Model {
-    pub(crate) fn new(
-        name: &str,
-        config: &ModelConfig,
-        clock: Arc<dyn Clock>,
-    ) -> Result<Self, ConfigError> {
+    pub(crate) fn new(name: &str, config: &ModelConfig, way: Way, clock: Arc<dyn Clock>) -> Self {
+        let is_reranker =
+            way.runner().map_or_else(|| config.is_reranker(), |runner| runner.ready().is_reranker);
         let weigh = |(circle, text): &(String, String), vector: &Vector| {
             // The cache's own records of an entry take about 256 bytes.
             let bytes = circle.len() + text.len() + size_of_val(&**vector) + 256;
@@ -141,10 +143,11 @@ impl Model {
             calls => calls,
         };
         let paid = Cache::builder().max_capacity(PAID_BYTES_MAX).weigher(weigh);
-        Ok(Self {
+        Self {
             name: name.to_owned(),
-            endpoint: Endpoint::new(config, Arc::clone(&clock))?,
-            protocol: Mutex::new(Protocol::of(config)),
+            way,
+            is_reranker,
+            protocol: Mutex::new(Protocol::of(is_reranker)),
             clock,
             rows: Lane::new(config.max_calls),
             queries: Lane::new(query_calls),
@@ -153,7 +156,7 @@ impl Model {
             paid: paid.time_to_idle(PAID_TIME).eviction_policy(EvictionPolicy::lru()).build(),
             cache: Cache::builder().max_capacity(config.cache_bytes).weigher(weigh).build(),
             config: config.clone(),
-        })
+        }
     }
 
     /// Its name in the configuration.
@@ -164,6 +167,21 @@ impl Model {
     /// Its settings. They hold no key.
     pub fn config(&self) -> &ModelConfig {
         &self.config
+    }
+
+    /// Whether it scores texts for a question, and embeds none.
+    pub fn is_reranker(&self) -> bool {
+        self.is_reranker
+    }
+
+    /// Whether a column that has recorded this own name got its vectors from this model.
+    pub fn is_called(&self, own_name: &str) -> bool {
+        local::is_same(&self.config.model, own_name)
+    }
+
+    /// The memory of its child process.
+    pub(crate) fn process_bytes(&self) -> u64 {
+        self.way.runner().map_or(0, local::Runner::bytes)
     }
 
     pub(crate) fn forget_vectors(&self) {
@@ -358,6 +376,13 @@ fn given_up(error: Error) -> Error {
         Error::unavailable(error.message()).because(error.reason())
     } else {
         error
+    }
+}
+
+impl Side {
+    /// Its name in metrics.
+    fn label(self) -> &'static str {
+        if self == Self::Rows { "rows" } else { "queries" }
     }
 }
 

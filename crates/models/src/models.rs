@@ -1,6 +1,8 @@
 //! The models of a node, and which collection may use which.
 
-use crate::model::Model;
+use crate::endpoint::Endpoint;
+use crate::local::{self, Allowance, Source};
+use crate::model::{Model, Way};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,15 +26,42 @@ pub struct Room {
 }
 
 impl Models {
-    /// Reads the files that the settings name. It calls nobody.
+    /// Reads the files that the settings of endpoints name, and looks at each `source`. It calls nobody.
     ///
     /// # Errors
     /// [`ConfigError::Value`] naming the model and its setting.
-    pub fn of(config: &Config, clock: &Arc<dyn Clock>) -> Result<Self, ConfigError> {
+    pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Result<(), ConfigError> {
+        for (name, settings) in &config.models {
+            if settings.is_local() {
+                Source::parse(&settings.source).map_err(|reason| cannot_run(name, &reason))?;
+            } else {
+                Endpoint::new(settings, Arc::clone(clock)).map_err(|error| error.of_model(name))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Downloads and starts the models that have a `source`. It calls no endpoint.
+    ///
+    /// # Errors
+    /// [`ConfigError::Value`] naming the model, and its wrong setting or why it cannot run.
+    pub async fn start(
+        config: &Config,
+        allowance: Allowance,
+        clock: &Arc<dyn Clock>,
+    ) -> Result<Self, ConfigError> {
         let mut by_name = BTreeMap::new();
         for (name, settings) in &config.models {
-            let model = Model::new(name, settings, Arc::clone(clock));
-            by_name.insert(name.clone(), Arc::new(model.map_err(|error| error.of_model(name))?));
+            let mut settings = settings.clone();
+            let way = if settings.is_local() {
+                let runner = Box::pin(local::start(name, &mut settings, allowance)).await;
+                Way::Child(runner.map_err(|reason| cannot_run(name, &reason))?)
+            } else {
+                let endpoint = Endpoint::new(&settings, Arc::clone(clock));
+                Way::Endpoint(Box::new(endpoint.map_err(|error| error.of_model(name))?))
+            };
+            let model = Model::new(name, &settings, way, Arc::clone(clock));
+            by_name.insert(name.clone(), Arc::new(model));
         }
         Ok(Self { by_name, room: Arc::new(Semaphore::new(EMBEDDED_BYTES_WAITING_MAX)) })
     }
@@ -49,7 +78,7 @@ impl Models {
     /// `Invalid` if there is none, and `Denied` if its `for` leaves the collection out.
     pub fn named(&self, name: &str, collection: Object<'_>) -> Result<&Arc<Model>> {
         let model = self.any(name, collection)?;
-        if model.config().is_reranker() {
+        if model.is_reranker() {
             return Err(Error::invalid(format!(
                 "model `{name}` is a reranker, and embeds nothing"
             )));
@@ -63,10 +92,12 @@ impl Models {
     /// As [`named`](Self::named).
     pub fn reranker(&self, name: &str, collection: Object<'_>) -> Result<&Arc<Model>> {
         let model = self.any(name, collection)?;
-        if !model.config().is_reranker() {
-            return Err(Error::invalid(format!(
-                "model `{name}` is no reranker, since its url does not end in /rerank"
-            )));
+        if !model.is_reranker() {
+            let cause = match model.config().is_local() {
+                true => "its graph gives vectors",
+                false => "its url does not end in /rerank",
+            };
+            return Err(Error::invalid(format!("model `{name}` is no reranker, since {cause}")));
         }
         Ok(model)
     }
@@ -83,7 +114,12 @@ impl Models {
         }
         let name: String = name.chars().take(NAME_BYTES_MAX).collect();
         let known = Vec::from_iter(usable.iter().map(|model| model.name())).join("`, `");
-        let known = if known.is_empty() { "none".to_owned() } else { format!("`{known}`") };
+        let known = match known.is_empty() {
+            true => {
+                "none; `vicinal serve --model mini=Xenova/all-MiniLM-L6-v2` runs one".to_owned()
+            }
+            false => format!("`{known}`"),
+        };
         Err(Error::invalid(format!(
             "the server's configuration has no model {name:?} under `models`; for collection {collection} there are {known}"
         )))
@@ -96,7 +132,7 @@ impl Models {
     pub fn of_column(&self, embed: &Embedding, collection: Object<'_>) -> Result<&Arc<Model>> {
         let model = self.named(&embed.model, collection)?;
         let (name, here, recorded) = (&embed.model, &model.config().model, &embed.own_name);
-        if here == recorded {
+        if model.is_called(recorded) {
             return Ok(model);
         }
         Err(Error::invalid(format!(
@@ -131,8 +167,20 @@ impl Models {
         waiting as u64 + self.by_name.values().map(|model| model.cache_bytes()).sum::<u64>()
     }
 
+    /// The memory of the child processes.
+    pub fn process_bytes(&self) -> u64 {
+        self.by_name.values().map(|model| model.process_bytes()).sum()
+    }
+
     /// Empties the caches of all models.
     pub fn forget_vectors(&self) {
         self.by_name.values().for_each(|model| model.forget_vectors());
+    }
+}
+
+fn cannot_run(name: &str, reason: &str) -> ConfigError {
+    ConfigError::Value {
+        key: "models",
+        reason: format!("has `{name}`, which cannot run: {reason}"),
     }
 }

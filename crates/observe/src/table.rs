@@ -423,6 +423,12 @@ const MODELS: &[Metric] = &[
     histogram("vicinal_model_call_seconds", "model", "Seconds of a call."),
     counter("vicinal_model_texts_total", "model of", "Texts embedded, of `rows` or `queries`."),
     counter("vicinal_model_tokens_total", "model", "Tokens that the model has reported."),
+    counter(
+        "vicinal_model_cut_texts_total",
+        "model of",
+        "Texts that were too long for a model of the server, of `rows` or `queries`.",
+    ),
+    counter("vicinal_model_restarts_total", "model", "Ends of the process that runs a model."),
     counter("vicinal_model_cache_hits_total", "model", "Texts of searches that the cache had."),
 ];
 

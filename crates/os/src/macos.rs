@@ -89,9 +89,25 @@ pub fn last_cache_bytes() -> u64 {
 /// # Errors
 /// The system's error.
 pub fn resident() -> io::Result<Resident> {
-    let usage = usage()?;
+    resident_of(std::process::id())
+}
+
+/// The same for a child process.
+///
+/// # Errors
+/// The system's error.
+pub fn resident_of(process_id: u32) -> io::Result<Resident> {
+    let usage = usage_of(process_id.cast_signed())?;
     let mapped_bytes = usage.ri_resident_size.saturating_sub(usage.ri_phys_footprint);
     Ok(Resident { anonymous_bytes: usage.ri_phys_footprint, mapped_bytes })
+}
+
+/// The path of this program. After an upgrade, it starts the new one.
+///
+/// # Errors
+/// The system's error.
+pub fn own_program() -> io::Result<std::path::PathBuf> {
+    std::env::current_exe()
 }
 
 /// Bytes that were read from and written to disks.
@@ -138,7 +154,11 @@ pub fn pages_read_by_thread() -> u64 {
 }
 
 fn usage() -> io::Result<libc::rusage_info_v2> {
-    let (pid, mut usage) = (getpid().as_raw_pid(), MaybeUninit::<libc::rusage_info_v2>::zeroed());
+    usage_of(getpid().as_raw_pid())
+}
+
+fn usage_of(pid: libc::pid_t) -> io::Result<libc::rusage_info_v2> {
+    let mut usage = MaybeUninit::<libc::rusage_info_v2>::zeroed();
     // SAFETY: the system writes one structure of the version that is named.
     if unsafe { libc::proc_pid_rusage(pid, libc::RUSAGE_INFO_V2, usage.as_mut_ptr().cast()) } != 0 {
         return Err(io::Error::last_os_error());

@@ -50,6 +50,16 @@ pub struct MemoryOptions {
     pub refuse_percent: u64,
 }
 
+impl MemoryOptions {
+    /// The limit in bytes, also where none is set.
+    pub fn limit(&self) -> u64 {
+        match self.limit_bytes {
+            0 => vicinal_exec::memory_limit(),
+            bytes => bytes,
+        }
+    }
+}
+
 impl Default for MemoryOptions {
     fn default() -> Self {
         Self {
@@ -100,10 +110,7 @@ impl std::fmt::Debug for MemoryBudget {
 impl MemoryBudget {
     /// An account in which nothing is counted yet.
     pub fn new(options: &MemoryOptions) -> Self {
-        let limit = match options.limit_bytes {
-            0 => vicinal_exec::memory_limit(),
-            bytes => bytes,
-        };
+        let limit = options.limit();
         let percent = |part| limit / 100 * part + limit % 100 * part / 100;
         Self {
             limit,

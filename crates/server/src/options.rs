@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_config::{Config, ConfigError};
 use vicinal_engine::{Compaction, EngineOptions, HistoryOptions, MemoryOptions};
+use vicinal_observe::process;
+use vicinal_service::Allowance;
 use vicinal_storage::{Disk, FileDisk, SpareDisk, WholeFileDisk};
 use vicinal_types::Clock;
 
@@ -68,6 +70,16 @@ pub(crate) fn engine_options(
     options.tiering = tiers::options(&config.tiering)?;
     options.devices = gpu::options(&config.gpu);
     Ok(options)
+}
+
+/// What a model of the server may use.
+pub(crate) fn allowance(config: &Config) -> Allowance {
+    let threads = |setting: usize| if setting == 0 { process::cores() } else { setting };
+    Allowance {
+        query_threads: threads(config.search.threads),
+        row_threads: threads(config.flush.build_threads),
+        memory_bytes: memory(config).limit(),
+    }
 }
 
 fn memory(config: &Config) -> MemoryOptions {

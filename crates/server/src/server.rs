@@ -3,7 +3,7 @@
 use crate::door::{GrpcDoor, HEALTH_NAMES};
 use crate::gpu;
 use crate::membership::{self, Membership};
-use crate::options::engine_options;
+use crate::options::{allowance, engine_options};
 use crate::ports::{GrpcPort, GrpcPortParts, HttpPort, Life};
 use crate::start_error::StartError;
 use std::hash::{BuildHasher as _, RandomState};
@@ -89,7 +89,7 @@ impl Server {
         sample: Option<Sample>,
     ) -> Result<Running, StartError> {
         let (started, recorder) = (clock.now(), Recorder::of_process()?);
-        let (files, called) = prepare(&config, &clock)?;
+        let (files, collector) = prepare(&config, &clock)?;
         let (grpc, grpc_addr) = listen("server.address", config.server.address)?;
         let (listener, http_addr) = listen("http.address", config.http.address)?;
         let (more, milvus_addr) = listen_for_milvus(&config)?.unzip();
@@ -98,11 +98,8 @@ impl Server {
         let (life, lives) = watch::channel(entrance.clone().map_or(Life::Opening, Life::Entering));
         let connections = Arc::new(Connections::new(config.limits.max_connections));
         let http = Arc::new(HttpPort::new(&config, lives, recorder.clone(), connections.clone()));
-        let mut background = JoinSet::new();
-        let handshakes = Handshakes::new(files.http.clone(), &config);
-        background.spawn(http.open(listener, handshakes).map_err(StartError::Runtime)?);
-        background.spawn(recorder.keep_up());
-        background.spawn(files.clone().keep_fresh());
+        let mut background = first_tasks(&config, &http, listener, recorder, &files)?;
+        let called = Called::start(&config, collector, &clock).await?;
         let handshakes = Handshakes::new(files.grpc.clone(), &config);
         let opening = open_guarded(&config, &files, Arc::clone(&clock), membership.as_ref());
         let opened = match &membership {
@@ -339,13 +336,44 @@ struct Called {
     models: Models,
 }
 
+impl Called {
+    /// A download may take long, so the HTTP port must already say that the server lives.
+    async fn start(
+        config: &Config,
+        collector: Option<Collector>,
+        clock: &Arc<dyn Clock>,
+    ) -> Result<Self, StartError> {
+        Ok(Self { collector, models: Models::start(config, allowance(config), clock).await? })
+    }
+}
+
 /// Checks the settings, and reads the files that they name.
-fn prepare(config: &Config, clock: &Arc<dyn Clock>) -> Result<(KeyFiles, Called), StartError> {
+fn prepare(
+    config: &Config,
+    clock: &Arc<dyn Clock>,
+) -> Result<(KeyFiles, Option<Collector>), StartError> {
     config.check()?;
     vicinal_distance::from_environment()?;
     let files = KeyFiles::read(config, Arc::clone(clock))?;
-    let (collector, models) = (Collector::of(&config.traces)?, Models::of(config, clock)?);
-    Ok((files, Called { collector, models }))
+    let collector = Collector::of(&config.traces)?;
+    Models::check(config, clock)?;
+    Ok((files, collector))
+}
+
+/// Starts what runs before the data directory is open: the HTTP port, the metrics and the watch over keys.
+fn first_tasks(
+    config: &Config,
+    http: &Arc<HttpPort>,
+    listener: TcpListener,
+    recorder: Recorder,
+    files: &KeyFiles,
+) -> Result<JoinSet<()>, StartError> {
+    let mut tasks = JoinSet::new();
+    let handshakes = Handshakes::new(files.http.clone(), config);
+    tasks.spawn(http.open(listener, handshakes).map_err(StartError::Runtime)?);
+    tasks.spawn(recorder.keep_up());
+    tasks.spawn(files.clone().keep_fresh());
+    Ok(tasks)
 }
 
 /// Binds a port, and tells its address.
@@ -487,7 +515,8 @@ async fn door(
     let gate = Gate::new(Arc::clone(service.auth()), engine, config);
     engine.count_memory("allocator: free and overhead", held_bytes);
     engine.count_memory("request messages", gate.request_bytes());
-    engine.count_process_memory(process::anonymous_bytes);
+    let models = service.models().clone();
+    engine.count_process_memory(move || process::anonymous_bytes() + models.process_bytes());
     let milvus = MilvusDoor::new(Arc::clone(service), config, Arc::clone(clock));
     let door = GrpcDoor::new(Arc::new(gate), Arc::clone(service), milvus, config)?;
     set_health(&door.health, ServingStatus::Serving).await;

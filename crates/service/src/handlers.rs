@@ -122,6 +122,10 @@ impl Service {
             engine.on_erase(move || erased.forget_vectors());
             engine.count_memory("vectors from models", move || models.bytes());
         }
+        if config.models.values().any(|model| model.is_local()) {
+            let models = models.clone();
+            engine.count_memory("processes of models", move || models.process_bytes());
+        }
         let (stores, storage) = (config.snapshots.clone(), &config.storage);
         let snapshots = Snapshots::new(engine.clone(), Arc::clone(&clock), stores, storage);
         let local = Arc::new(Local::new(config, engine, clock));
@@ -158,6 +162,11 @@ impl Service {
             models,
             profiles: Profiles::new(config),
         }
+    }
+
+    /// The models of this node.
+    pub fn models(&self) -> &Models {
+        &self.models
     }
 
     /// The database.

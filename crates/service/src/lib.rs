@@ -30,4 +30,4 @@ pub use monitor::{Collector, settings_signs};
 pub use route::Name;
 pub use table::{Door, Handler, offer_handlers};
 pub use vicinal_engine::{CatalogueNotes, Collection, Database, NotesChange, SearchMemory};
-pub use vicinal_models::Models;
+pub use vicinal_models::{Allowance, Models};

@@ -106,6 +106,7 @@ rows! { data;
     unary "Collections.DropDatabase" drop_database(DropDatabaseRequest) -> DropDatabaseResponse;
     unary "Collections.ListDatabases" list_databases(ListDatabasesRequest) -> ListDatabasesResponse;
     unary "Collections.ListModels" list_models(ListModelsRequest) -> ListModelsResponse;
+    unary "Collections.CountTokens" count_tokens(CountTokensRequest) -> CountTokensResponse;
 }
 
 rows! { upkeep;

@@ -304,6 +304,9 @@ pub const DEVICE_BATCH_QUERIES: usize = 1_024;
 /// Bytes of a model's own name, and of each prefix. Instructions for queries have some hundred.
 pub const MODEL_TEXT_BYTES_MAX: usize = 4_096;
 
+/// Texts whose tokens one request counts. A large document has about so many sentences.
+pub const COUNTED_TEXTS_MAX: usize = 16_384;
+
 /// Bytes of the vectors that a model makes for one column of a request, as `f32`. Short texts would
 /// otherwise grow a thousandfold. It is the default size of a message.
 pub const EMBEDDED_BYTES_MAX: usize = 64 << 20;

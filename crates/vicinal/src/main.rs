@@ -16,11 +16,14 @@ use vicinal_terminal::output;
 fn main() -> ExitCode {
     vicinal_types::declare_release(env!("CARGO_PKG_VERSION"));
     let mut arguments = std::env::args_os().skip(1);
-    // An import calls this for each file that it converts. People never do.
-    let outcome = if arguments.next().is_some_and(|first| first == CONVERT_COMMAND) {
-        convert_as_child(arguments).map_err(Failure::new)
-    } else {
-        cli::Cli::from_arguments().run()
+    // An import calls the first for each file that it converts, and a server the second for each model.
+    let outcome = match arguments.next().as_ref().and_then(|first| first.to_str()) {
+        Some(CONVERT_COMMAND) => convert_as_child(arguments).map_err(Failure::new),
+        #[cfg(feature = "inference")]
+        Some(vicinal_inference::RUN_COMMAND) => {
+            vicinal_inference::run_as_child().map_err(Failure::new)
+        }
+        _ => cli::Cli::from_arguments().run(),
     };
     match outcome {
         Ok(()) | Err(Failure::OutputClosed) => ExitCode::SUCCESS,

@@ -27,6 +27,7 @@ from .embedded_columns import Embedding
 from .folder_rows import Change, stored_files, write_files
 from .handles import CollectionHandle, remote_of
 from .parts import Parts
+from .window import Window, window_of
 
 _SOURCES = ["heading", "text"]
 # Small files share a write up to so many chunks.
@@ -75,7 +76,9 @@ async def import_folder(
             "which `upgrade` would overwrite"
         )
     stored = await stored_files(self, folder.name, is_full=is_full)
-    job = _Import(self, folder, stored, is_full=is_full or folder.upgrade)
+    # Without digests, other counts would replace the chunks that a basic collection has.
+    window = await window_of(remote_of(self), folder.tokens) if is_full or folder.upgrade else None
+    job = _Import(self, folder, stored, window, is_full=is_full or folder.upgrade)
     with Meter(progress, self.name, "files") as meter:
         _check(await job.survey(meter), folder, self.name)
         _log(job.listing)
@@ -88,11 +91,19 @@ async def import_folder(
 
 class _Import:
     def __init__(
-        self, docs: CollectionHandle, folder: Folder, stored: dict[str, StoredFile], *, is_full: bool
+        self,
+        docs: CollectionHandle,
+        folder: Folder,
+        stored: dict[str, StoredFile],
+        window: Window | None,
+        *,
+        is_full: bool,
     ) -> None:
         self._remote = remote = copy.copy(remote_of(docs))
         remote.embedder = remote.embedder and remote.embedder.or_from(_SOURCES)
-        self._reader = Reader(folder, remote.embedder.model if remote.embedder else None, is_full)
+        self._own_model = remote.embedder.model if remote.embedder else None
+        self._window = window
+        self._reader = Reader(folder, self._own_model or window, is_full, {})
         self._stored = stored
         self.listing = Listing(folder, stored.keys(), converts=is_full)
         self._gone = sorted(stored.keys() - self.listing.documents.keys())
@@ -154,7 +165,8 @@ class _Import:
         """Whether a file's rows are from before an upgrade, and some of its text is the same."""
         if not self._reader.is_full or None not in self._stored[name].digests:
             return False
-        basic = await self._read(self._reader._replace(is_full=False), self.listing.documents[name])
+        reader = self._reader._replace(is_full=False, model=self._own_model)
+        basic = await self._read(reader, self.listing.documents[name])
         return not isinstance(basic, Contents) or basic.keeps_any_of(self._stored[name])
 
     async def _read(self, reader: Reader, document: Document) -> Contents | Unread | None:
@@ -163,8 +175,10 @@ class _Import:
 
         stored = self._stored.get(document.name, StoredFile())
         suspends = isinstance(self._remote.channel, AsyncChannel)
-        now: Contents | Unread | None = await called(read, stored, suspends=suspends)
-        return now
+        while True:
+            now: Contents | Unread | None = await called(read, stored, suspends=suspends)
+            if not (self._window and await self._window.ask()):
+                return now
 
 
 def _log(listing: Listing) -> None:

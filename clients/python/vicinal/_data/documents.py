@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from .._cutting import Cutting
 from .._wheel import chunks as cut_by_wheel
@@ -15,6 +15,14 @@ from .words import query_text
 
 TOKENS_DEFAULT = 256
 _TOKENS_MIN = 16
+
+
+class Tokenizer(Protocol):
+    """An ONNX model here, or a model that the server runs."""
+
+    tokens_max: int
+
+    def count_tokens(self, text: str) -> int: ...
 
 
 class Chunk(NamedTuple):
@@ -52,7 +60,7 @@ def chunks(
     return cut(name, title, text, cutting, model)
 
 
-def cutting_for(model: Model | None, tokens: int | None, overlap: int | None) -> Cutting:
+def cutting_for(model: Tokenizer | None, tokens: int | None, overlap: int | None) -> Cutting:
     if tokens is None:
         tokens = min(TOKENS_DEFAULT, model.tokens_max) if model else TOKENS_DEFAULT
     overlap = tokens // 8 if overlap is None else overlap
@@ -65,7 +73,7 @@ def cutting_for(model: Model | None, tokens: int | None, overlap: int | None) ->
     return Cutting(room, overlap)
 
 
-def cut(name: str, title: str, text: str, cutting: Cutting, model: Model | None) -> list[Chunk]:
+def cut(name: str, title: str, text: str, cutting: Cutting, model: Tokenizer | None) -> list[Chunk]:
     fixed = model.count_tokens("") if model else 0
 
     def count(part: str) -> int:

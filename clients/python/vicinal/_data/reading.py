@@ -7,9 +7,8 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from ..errors import InvalidArgument
-from ..onnx import Model
 from .conversion import Unread, convert
-from .documents import TOKENS_DEFAULT, Chunk, Folder, cut, cutting_for
+from .documents import TOKENS_DEFAULT, Chunk, Folder, Tokenizer, cut, cutting_for
 from .front_matter import front_matter
 from .listing import CONVERTED, Document
 
@@ -49,9 +48,11 @@ class Reader(NamedTuple):
     """Reads the files for one collection."""
 
     folder: Folder
-    model: Model | None
+    model: Tokenizer | None
     is_full: bool
     """Whether it has the columns that titles and converted files need."""
+    converted: dict[bytes, tuple[str | None, str]]
+    """The title and the text of the last converted file, which may be cut several times."""
 
     def read(self, document: Document, stored: StoredFile) -> Contents | Unread | None:
         """None if the file is unchanged. One whose digest is stored is not cut again."""
@@ -101,7 +102,10 @@ class Reader(NamedTuple):
         return Contents(moved, front_matter=matter.settings)
 
     def _of_converted(self, document: Document, data: bytes) -> Contents:
-        title, text = convert(document.kind, data, self.folder.read_seconds)
+        if data not in self.converted:
+            self.converted.clear()
+            self.converted[data] = convert(document.kind, data, self.folder.read_seconds)
+        title, text = self.converted[data]
         chunks = self._cut(document, title, text)
         if document.kind != "pdf":
             return Contents(chunks)

@@ -15,6 +15,19 @@ const SEPARATOR: &str = "__";
 /// Settings whose variables may have names between commas.
 const LISTS_OF_NAMES: [&str; 3] = ["tiering.warm_up", "http.origins", "http.hosts"];
 
+/// A setting from the command line.
+#[derive(Debug)]
+pub struct Flag {
+    /// The flag, with its dashes.
+    pub name: &'static str,
+    /// The setting's section.
+    pub section: &'static str,
+    /// Its key. `__` leads into a nested one.
+    pub key: String,
+    /// As in a variable.
+    pub value: String,
+}
+
 impl Config {
     /// Reads the file, if any, and overrides it with the variables in `env` that are named
     /// `VICINAL_SECTION__KEY`.
@@ -117,7 +130,7 @@ impl Loaded {
     pub fn read_with_flags(
         path: Option<&Path>,
         env: impl IntoIterator<Item = (String, String)>,
-        flags: &[(&str, &str, String)],
+        flags: &[Flag],
     ) -> Result<Self, ConfigError> {
         let (mut config, mut origins) = (Config::default(), Origins::default());
         if let Some(path) = path {
@@ -139,9 +152,10 @@ impl Loaded {
                 origins.set(&section, key, Origin::Variable(variable));
             }
         }
-        for (flag, key, value) in flags {
-            config = config.with_variable(flag, "cluster", key, value)?;
-            origins.set("cluster", key, Origin::Variable((*flag).to_owned()));
+        for Flag { name, section, key, value } in flags {
+            config = config.with_variable(name, section, key, value)?;
+            let key = key.split(SEPARATOR).next().unwrap_or_default();
+            origins.set(section, key, Origin::Variable((*name).to_owned()));
         }
         config.check().map_err(|error| origins.named_in(error))?;
         config.traces.take_variables(&of_otel);

@@ -11,10 +11,23 @@ use vicinal_types::{check_object_name, limits};
 
 const RERANK: &str = "/rerank";
 
-/// A model behind an endpoint that speaks OpenAI's protocol for embeddings, or Cohere's for reranking.
+/// A model that the server runs, or one behind an endpoint that speaks OpenAI's protocol for embeddings or
+/// Cohere's for reranking.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ModelConfig {
+    /// For a model that the server runs: a folder, or a name on the Hugging Face hub with an optional `@REVISION`.
+    pub source: String,
+    /// Its graph; empty: `onnx/model.onnx` or `model.onnx`.
+    pub file: String,
+    /// The hash that its files must have; empty: any.
+    pub sha256: String,
+    /// Its threads for searches, and as many for rows; 0: `search.threads` and `flush.build_threads`.
+    pub threads: usize,
+    /// The most memory of its process; 0: the server's limit.
+    pub memory_bytes: u64,
+    /// The tokens that are read of a text, if its files allow more; 0: as they say.
+    pub max_tokens: usize,
     /// The endpoint, with or without `/embeddings`. That of a reranker ends in `/rerank`.
     pub url: String,
     /// The name that the model has there.
@@ -65,6 +78,12 @@ pub struct ModelConfig {
 impl Default for ModelConfig {
     fn default() -> Self {
         Self {
+            source: String::new(),
+            file: String::new(),
+            sha256: String::new(),
+            threads: 0,
+            memory_bytes: 0,
+            max_tokens: 0,
             url: String::new(),
             model: String::new(),
             key_file: PathBuf::new(),
@@ -118,14 +137,54 @@ impl ModelConfig {
         Ok(url)
     }
 
-    /// Whether it scores texts for a question, and embeds none.
+    /// Whether the server runs it.
+    pub fn is_local(&self) -> bool {
+        !self.source.is_empty()
+    }
+
+    /// Whether it is an endpoint that scores texts for a question, and embeds none.
     pub fn is_reranker(&self) -> bool {
         self.address().is_ok_and(|url| url.path().trim_end_matches('/').ends_with(RERANK))
     }
 
-    fn check(&self) -> Result<(), ConfigError> {
-        const HOUR_MS: u64 = 3_600_000;
-        let wrong = |key, reason: &str| Err(ConfigError::Value { key, reason: reason.to_owned() });
+    fn check_local(&self) -> Result<(), ConfigError> {
+        let of_endpoints = [
+            ("url", !self.url.is_empty()),
+            ("key_file", !self.key_file.as_os_str().is_empty()),
+            ("ca_file", !self.ca_file.as_os_str().is_empty()),
+            ("proxy", !self.proxy.is_empty()),
+            ("fields", !self.fields.is_empty()),
+            ("query_fields", !self.query_fields.is_empty()),
+            ("row_fields", !self.row_fields.is_empty()),
+        ];
+        if let Some((key, _)) = of_endpoints.into_iter().find(|(_, is_set)| *is_set) {
+            return wrong(key, "is for an endpoint, and `source` makes the server run the model");
+        }
+        let is_hash =
+            self.sha256.len() == 64 && self.sha256.chars().all(|it| it.is_ascii_hexdigit());
+        if !self.sha256.is_empty() && !is_hash {
+            return wrong("sha256", "is not the 64 digits that the server logs for the model");
+        }
+        if self.max_tokens > 0 {
+            within("max_tokens", self.max_tokens, &(32..=1 << 20))?;
+        }
+        within("threads", self.threads, &(0..=1_024))
+    }
+
+    fn check_endpoint(&self) -> Result<(), ConfigError> {
+        let of_local = [
+            ("file", !self.file.is_empty()),
+            ("sha256", !self.sha256.is_empty()),
+            ("threads", self.threads > 0),
+            ("memory_bytes", self.memory_bytes > 0),
+            ("max_tokens", self.max_tokens > 0),
+        ];
+        if let Some((key, _)) = of_local.into_iter().find(|(_, is_set)| *is_set) {
+            return wrong(key, "is for a model that the server runs, and `source` names none");
+        }
+        if self.url.is_empty() {
+            return wrong("url", "is no URL; name an endpoint, or a model to run by `source`");
+        }
         if self.address()?.scheme() == "http" && !self.ca_file.as_os_str().is_empty() {
             return wrong("url", "has no TLS, and ca_file is set");
         }
@@ -140,8 +199,18 @@ impl ModelConfig {
         if self.model.is_empty() {
             return wrong("model", "is empty; give the name that the model has at its endpoint");
         }
+        Ok(())
+    }
+
+    fn check(&self) -> Result<(), ConfigError> {
+        const HOUR_MS: u64 = 3_600_000;
+        if self.is_local() {
+            self.check_local()?;
+        } else {
+            self.check_endpoint()?;
+        }
         let max = limits::MODEL_TEXT_BYTES_MAX;
-        within("model, in bytes,", self.model.len(), &(1..=max))?;
+        within("model, in bytes,", self.model.len(), &(0..=max))?;
         within("query_prefix, in bytes,", self.query_prefix.len(), &(0..=max))?;
         within("row_prefix, in bytes,", self.row_prefix.len(), &(0..=max))?;
         let Self { fields, query_fields, row_fields, .. } = self;
@@ -165,6 +234,10 @@ impl ModelConfig {
         within("patience_ms", self.patience_ms, &(1..=HOUR_MS))?;
         within("cache_bytes", self.cache_bytes, &(0..=64 << 30))
     }
+}
+
+fn wrong(key: &'static str, reason: &str) -> Result<(), ConfigError> {
+    Err(ConfigError::Value { key, reason: reason.to_owned() })
 }
 
 impl ConfigError {
@@ -216,6 +289,9 @@ mod tests {
     fn wrong_models_are_refused_without_their_secrets() {
         for (settings, expected) in [
             ("model: m", "models has `mini`, whose url is no URL"),
+            ("source: a/b, url: 'http://h'", "whose url is for an endpoint"),
+            ("url: 'http://h', model: m, threads: 2", "whose threads is for a model that the"),
+            ("source: a/b, sha256: abc", "not the 64 digits"),
             ("url: 'file:///x', model: m", "neither http"),
             ("url: 'http://u:secret@h', model: m", "a user or a password"),
             ("url: 'http://h'", "whose model is empty"),

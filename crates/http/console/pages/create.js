@@ -29,24 +29,29 @@ function Form({ file, found, isReading }) {
   const guesses = found?.columns ?? [];
   const planned = found ? planNew(guesses) : FIRST_COLUMNS;
   const ids = guesses.filter(({ isId }) => isId);
-  const [settings, setSettings] = useState(/** @type {Record<string, string>} */ ({
+  const [chosen, setChosen] = useState(/** @type {Record<string, string>} */ ({
     name: allowedName(file?.name.replace(/\.\w+(\.gz)?$/, "") ?? ""),
     id: found ? ((ids.find(isNamedId) ?? ids[0])?.name ?? "") : "int64",
     language: languageOf(planned.flatMap(({ hasWords, from }) => (hasWords && from?.examples) || [])),
-    metric: "cosine", shards: "1", tenant: "", model: "", source: "",
+    metric: "cosine", shards: "1", tenant: "",
   }));
   // Apart from the guesses, so that they stay when the file is read in another way.
   const [edits, setEdits] = useState(/** @type {Partial<Planned>[]} */ (planned.map(() => ({}))));
-  const models = useLoad((signal) => call("Collections.ListModels", { database: placeOf(settings.name).database }, { signal }), [placeOf(settings.name).database]);
+  const models = useLoad((signal) => call("Collections.ListModels", { database: placeOf(chosen.name).database }, { signal }), [placeOf(chosen.name).database]);
   const action = useAction();
-  const id = settings.id ? guesses.find(({ name }) => name === settings.id) : undefined;
-  const idType = found ? (!id || id.type === "int64" ? "int64" : "string") : settings.id;
+  const id = chosen.id ? guesses.find(({ name }) => name === chosen.id) : undefined;
+  const idType = found ? (!id || id.type === "int64" ? "int64" : "string") : chosen.id;
   const isOnlyId = (/** @type {Planned} */ { from }) => id && from === id && isNamedId(id);
   const all = edits.map((edit, at) => ({ ...(planned[at] ?? { name: "", type: "string" }), ...edit }));
   const columns = all.filter((column) => column.type && !isOnlyId(column));
   const named = (/** @type {RegExp} */ kind) => columns.filter(({ name, type }) => name && kind.test(type)).map(({ name }) => name);
+  const source = longestText(columns);
+  // An endpoint may cost money, so only a model that the server runs is chosen unasked.
+  const own = source && named(/^vector/).length === 0 && models.data?.models.find(({ tokens_max }) => tokens_max);
+  /** @type {Record<string, string>} */
+  const settings = { model: own ? own.name : "", source, ...chosen };
   /** @param {string} key */
-  const bind = (key) => ({ value: settings[key], onValue: (/** @type {string} */ value) => setSettings({ ...settings, [key]: value }) });
+  const bind = (key) => ({ value: settings[key], onValue: (/** @type {string} */ value) => setChosen({ ...chosen, [key]: value }) });
   const create = async () => {
     const place = placeOf(settings.name.trim());
     const loaded = id ? [...columns, { name: "id", type: idType, from: id }] : columns;
@@ -84,7 +89,14 @@ function Form({ file, found, isReading }) {
       <${Field} label="Shards" type="number" min="1" required ...${bind("shards")} />
     </div>
     ${models.error && html`<small>No models to offer: ${models.error.message}</small>`}
+    ${models.data?.models.length === 0 && html`<small>To search texts by meaning, start the server with a model: <code>vicinal serve --model mini=Xenova/all-MiniLM-L6-v2</code></small>`}
   </form>`;
+}
+
+/** The name of the column of words that has the longest texts, or else nothing. @param {Planned[]} columns */
+function longestText(columns) {
+  const length = (/** @type {Planned} */ { from }) => (from?.examples.join("").length ?? 0) / (from?.examples.length || 1);
+  return columns.filter(({ type, hasWords }) => hasWords && type === "string").sort((a, b) => length(b) - length(a))[0]?.name ?? "";
 }
 
 /** @param {Planned} column @param {number} at @param {(edit: Partial<Planned>) => void} edit */

@@ -32,7 +32,7 @@ export function SearchForm({ place, described, query, asked, onAsk }) {
     ${draft.aim === "effort" && html`<${Field} label="Effort" type="number" min="1" required ...${bind("amount")} />`}
     ${columns.length > 1 && html`<${Choice} label="Vector column" options=${[["", "Default"], ...columns]} ...${bind("column")} />`}
     ${indexes.length > 1 && html`<${Choice} label="Text index" options=${[["", "Default"], ...indexes]} ...${bind("index")} />`}
-    ${byWords && byVector && html`<${Choice} label="Fuse by" options=${[["", "rrf"], "min_max", "dbsf", "arctan"]} ...${bind("fuse")} />`}
+    ${byWords && byVector && html`<${Choice} label="Fuse by" options=${[["", "dbsf"], "rrf", "min_max", "arctan"]} ...${bind("fuse")} />`}
     ${byWords && html`<${Check} label="Need all words" ...${tick("all")} /><${Check} label=${'Read "phrases", +must, -not and prefix*'} ...${tick("syntax")} />
       <${Check} label="The last word is begun" ...${tick("prefix")} />`}
     <${Field} label="Formula" wide class="mono" placeholder="such as score * ln(2 + likes)" ...${bind("formula")} />

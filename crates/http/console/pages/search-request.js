@@ -92,7 +92,7 @@ function searchOf({ text, about, id, like, unlike, key, filter, k, aim, amount, 
   return {
     ...byWords,
     ...byVector,
-    fuse: (text && byVector && fuse) || undefined,
+    fuse: text && byVector ? fuse || "dbsf" : undefined,
     formula: formula || undefined,
     ...(diverse && { diverse: numberOf("The diversity", diverse), vector_column: (byVector && byVector.vector_column) || column || neededVector(described) }),
     ...rows,

@@ -11,6 +11,7 @@ mod left_out;
 mod losses;
 mod reading;
 mod stored;
+mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,6 +29,7 @@ pub(super) use self::inputs::with_advice;
 use self::losses::Losses;
 use self::reading::{Reader, Reading};
 use self::stored::{Change, Store};
+use self::window::Window;
 
 /// Small files share a write up to so many chunks.
 const BATCH_CHUNKS: usize = 128;
@@ -66,7 +68,12 @@ pub(super) fn run(
                 collection::create(&client, options).await?
             }
         };
-        let reader = Reader { options, is_full: store.is_full || options.own.upgrade };
+        let is_full = store.is_full || options.own.upgrade;
+        let described = store.collection.describe().await?;
+        let window = Window::of(&client, store.collection.name(), &described).await?;
+        // Without digests, other counts would replace the chunks that a basic collection has.
+        let reader = Reader { options, is_full, window: window.as_ref().filter(|_| is_full) };
+        reader.check_tokens()?;
         let mut surveys = Vec::new();
         let mut left_out = LeftOut::new();
         for input in inputs {
@@ -149,10 +156,10 @@ async fn survey(store: &Store, mut input: Input, reader: Reader<'_>) -> Result<S
             losses.new_files += 1;
             continue;
         };
-        match reader.read(document, file)? {
+        match reader.read(document, file).await? {
             Reading::Changed(now) if now.chunks.is_empty() => losses.gone.add(file.places.len()),
             Reading::Changed(now) if now.keeps_any_of(file) => {}
-            Reading::Changed(_) if only_gains_title(document, file, reader)? => {}
+            Reading::Changed(_) if only_gains_title(document, file, reader).await? => {}
             Reading::Changed(_) => losses.rewritten.add(file.places.len()),
             reading @ (Reading::Unchanged | Reading::Bad(_)) => {
                 settled.insert(document.name.clone(), reading);
@@ -175,7 +182,7 @@ async fn survey(store: &Store, mut input: Input, reader: Reader<'_>) -> Result<S
 }
 
 /// Whether a file's rows are from before an upgrade, and some of its text is the same.
-fn only_gains_title(
+async fn only_gains_title(
     document: &Document,
     stored: &StoredFile,
     reader: Reader<'_>,
@@ -183,7 +190,7 @@ fn only_gains_title(
     if !reader.is_full || !stored.digests.contains(&None) {
         return Ok(false);
     }
-    Ok(match (Reader { is_full: false, ..reader }).read(document, stored)? {
+    Ok(match (Reader { is_full: false, window: None, ..reader }).read(document, stored).await? {
         Reading::Changed(basic) => basic.keeps_any_of(stored),
         Reading::Unchanged | Reading::Bad(_) => true,
     })
@@ -200,8 +207,11 @@ async fn import(
     for document in &input.folder.documents {
         bar.inc(1);
         let file = stored.remove(&document.name).unwrap_or_default();
-        let reading = settled.remove(&document.name);
-        match reading.map_or_else(|| reader.read(document, &file), Ok)? {
+        let reading = match settled.remove(&document.name) {
+            Some(reading) => reading,
+            None => reader.read(document, &file).await?,
+        };
+        match reading {
             Reading::Unchanged => counts.unchanged += 1,
             Reading::Bad(failure) => {
                 counts.bad_files += 1;

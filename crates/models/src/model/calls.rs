@@ -1,11 +1,10 @@
 //! The calls for one batch: their turn, their attempts and pauses, and the halving of what is refused.
 
 use super::{Model, Numbered, Outcome, Refusals, Side, Terms};
-use crate::answer::{Shape, Vector};
+use crate::answer::Vector;
 use crate::endpoint::Failure;
 use crate::fingerprint::PROBE_TEXT;
 use parking_lot::Mutex;
-use serde_json::Value;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -91,7 +90,7 @@ impl Model {
     ) -> Result<Vec<Outcome>> {
         let (mut waiting, mut outcomes, mut takes_texts) = (vec![batch], Vec::new(), false);
         while let Some(part) = waiting.pop() {
-            let key = self.endpoint.key();
+            let key = self.way.key();
             match (self.attempts(terms, part).await?, part) {
                 (Ok(vectors), _) => {
                     takes_texts = true;
@@ -102,7 +101,7 @@ impl Model {
                     if !std::mem::replace(&mut takes_texts, true) {
                         self.fixed_text(terms).await?;
                     }
-                    if !Arc::ptr_eq(&key, &self.endpoint.key()) {
+                    if key != self.way.key() {
                         waiting.push(part);
                         continue;
                     }
@@ -123,9 +122,9 @@ impl Model {
     /// The vector of the fixed text. If that is refused, the key is read again.
     pub(super) async fn fixed_text(self: &Arc<Self>, terms: &Terms) -> Result<Vector> {
         let (terms, text) = (Terms { payer: None, ..terms.clone() }, [(0, PROBE_TEXT.to_owned())]);
-        let key = self.endpoint.key();
+        let key = self.way.key();
         let mut outcome = self.attempts(&terms, &text).await?;
-        if outcome.is_err() && self.endpoint.renew_key(&key).await {
+        if outcome.is_err() && self.way.renew_key(key.as_deref()).await {
             outcome = self.attempts(&terms, &text).await?;
         }
         outcome.map(|mut vectors| vectors.swap_remove(0)).map_err(|reason| {
@@ -207,12 +206,9 @@ impl Model {
 
     /// Makes one call, and counts it.
     async fn call(&self, terms: &Terms, texts: &[Numbered]) -> Result<Vec<Vector>, Failure> {
-        let (body, (setting, ms)) = (self.body(terms, texts), self.timeout_of(terms.side));
-        let ranked_bytes = terms.question.as_ref().map(|_| body.len());
-        let (start, shape) =
-            (Instant::now(), Shape { count: texts.len(), dim: terms.dim, ranked_bytes });
-        let answer =
-            timeout(Duration::from_millis(ms), self.endpoint.call(body, shape, terms.quoting));
+        let (setting, ms) = self.timeout_of(terms.side);
+        let start = Instant::now();
+        let answer = timeout(Duration::from_millis(ms), self.send(terms, texts));
         let late =
             |_| Err(Failure::Down(format!("did not answer in {ms} ms, its {setting}"), None));
         let answer = answer.await.unwrap_or_else(late);
@@ -240,24 +236,11 @@ impl Model {
         metrics::counter!("vicinal_model_tokens_total", "model" => name()).increment(answer.tokens);
         if texts[0].1 != PROBE_TEXT {
             lane.pace.lock().limited_since = None;
-            let of = if terms.side == Side::Rows { "rows" } else { "queries" };
+            let of = terms.side.label();
             metrics::counter!("vicinal_model_texts_total", "model" => name(), "of" => of)
                 .increment(texts.len() as u64);
         }
         Ok(answer.vectors)
-    }
-
-    fn body(&self, terms: &Terms, texts: &[Numbered]) -> Vec<u8> {
-        let ModelConfig { model, fields, query_fields, row_fields, .. } = &self.config;
-        let mut body = fields.clone();
-        body.extend(if terms.fields == Side::Rows { row_fields } else { query_fields }.clone());
-        body.insert("model".to_owned(), model.as_str().into());
-        body.extend(
-            terms.question.as_deref().map(|question| ("query".to_owned(), question.into())),
-        );
-        let name = self.protocol().texts_key;
-        body.insert(name.to_owned(), texts.iter().map(|(_, text)| text.as_str()).collect());
-        Value::Object(body).to_string().into_bytes()
     }
 
     /// Halves later calls if a whole minute's quota has not been enough for one of so many texts.

@@ -1,7 +1,6 @@
 //! How the calls of each kind of endpoint differ.
 
 use super::Model;
-use vicinal_config::ModelConfig;
 
 /// The form and size of a call.
 #[derive(Clone, Copy)]
@@ -26,9 +25,9 @@ const RERANK_TEXTS: Protocol = Protocol { texts_key: "texts", batch_texts: 32, .
 const LACKS_TEXTS: &str = "missing field `texts`";
 
 impl Protocol {
-    /// The one that the URL suggests.
-    pub(super) fn of(config: &ModelConfig) -> Self {
-        if config.is_reranker() { RERANK } else { EMBEDDINGS }
+    /// The usual one for a kind of model.
+    pub(super) fn of(is_reranker: bool) -> Self {
+        if is_reranker { RERANK } else { EMBEDDINGS }
     }
 }
 
@@ -46,7 +45,7 @@ impl Model {
 
     /// Takes up the protocol that a refusal asks for, and says whether it asks for one.
     pub(super) fn learn_protocol(&self, refusal: &str) -> bool {
-        let wants_texts = refusal.contains(LACKS_TEXTS) && self.config.is_reranker();
+        let wants_texts = refusal.contains(LACKS_TEXTS) && self.is_reranker;
         if wants_texts {
             *self.protocol.lock() = RERANK_TEXTS;
         }
@@ -55,6 +54,6 @@ impl Model {
 
     /// Goes back to the protocol of the URL, since another program may answer there now.
     pub(super) fn forget_protocol(&self) {
-        *self.protocol.lock() = Protocol::of(&self.config);
+        *self.protocol.lock() = Protocol::of(self.is_reranker);
     }
 }

@@ -4,6 +4,7 @@ use crate::figures::{Resident, Thread};
 use rustix::process::{Resource, getrlimit};
 use std::fs::{read_dir, read_to_string};
 use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// The resident memory.
@@ -11,7 +12,28 @@ use std::time::Duration;
 /// # Errors
 /// If the system does not tell it.
 pub fn resident() -> io::Result<Resident> {
-    let path = "/proc/self/status";
+    resident_at("/proc/self/status")
+}
+
+/// The resident memory of a child process.
+///
+/// # Errors
+/// If the system does not tell it, or the process has ended.
+pub fn resident_of(process_id: u32) -> io::Result<Resident> {
+    resident_at(&format!("/proc/{process_id}/status"))
+}
+
+/// A path that starts this same program, also after an upgrade has replaced its file.
+///
+/// # Errors
+/// If the system does not tell it.
+pub fn own_program() -> io::Result<PathBuf> {
+    let path = std::env::current_exe()?;
+    // The path of a replaced file ends in " (deleted)".
+    Ok(if path.exists() { path } else { "/proc/self/exe".into() })
+}
+
+fn resident_at(path: &str) -> io::Result<Resident> {
     let text = read_to_string(path)
         .map_err(|error| io::Error::new(error.kind(), format!("{path}: {error}")))?;
     let bytes =

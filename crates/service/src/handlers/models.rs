@@ -58,10 +58,11 @@ impl Service {
             own_name: model.config().model.clone(),
             query_prefix: model.config().query_prefix.clone(),
             row_prefix: model.config().row_prefix.clone(),
+            tokens_max: model.tokens_max().map_or(0, tokens_out),
         };
         let [models, rerankers] = [false, true].map(|reranks| {
             let all = self.models.usable(object).into_iter();
-            all.filter(|model| model.config().is_reranker() == reranks)
+            all.filter(|model| model.is_reranker() == reranks)
                 .map(|model| model_out(model))
                 .collect()
         });
@@ -70,6 +71,28 @@ impl Service {
             rerankers,
             feature_level: vicinal_engine::FEATURE_LEVEL,
         })
+    }
+
+    pub(crate) async fn count_tokens(
+        &self,
+        call: &Call,
+        request: v1::CountTokensRequest,
+    ) -> Result<v1::CountTokensResponse> {
+        let v1::CountTokensRequest { database, collection, model, texts } = request;
+        let object = Object::Collection(&database, &collection);
+        if !call.may(object) {
+            call.require(object)?;
+        }
+        if texts.len() > limits::COUNTED_TEXTS_MAX {
+            return Err(Error::invalid(format!(
+                "the request has {} texts, the limit is {}; send fewer at once",
+                texts.len(),
+                limits::COUNTED_TEXTS_MAX
+            )));
+        }
+        let counting = self.models.named(&model, object)?.count_tokens(texts);
+        let counts = waited(call, &self.local.cancel(call, 0), Box::pin(counting)).await?;
+        Ok(v1::CountTokensResponse { counts: counts.into_iter().map(tokens_out).collect() })
     }
 
     /// Fills in what declared columns leave out about their models: own names, prefixes and
@@ -148,6 +171,10 @@ impl Service {
     }
 }
 
+fn tokens_out(count: usize) -> u32 {
+    u32::try_from(count).expect("a model's window is shorter")
+}
+
 fn model_of(column: &Column) -> &Embedding {
     column.embed.as_deref().expect("only columns with a model are embedded")
 }
@@ -197,14 +224,16 @@ fn keep_recorded(embed: &mut v1::Embedding, recorded: &Embedding) {
 /// Gives a declaration what the configuration says.
 fn record(embed: &mut v1::Embedding, model: &Model) -> Result<()> {
     let config = model.config();
-    if !embed.own_name.is_empty() && embed.own_name != config.model {
+    if !embed.own_name.is_empty() && !model.is_called(&embed.own_name) {
         return Err(Error::invalid(format!(
             "model `{}` is {:?} in this server's configuration, and own_name says another; leave it out",
             model.name(),
             config.model
         )));
     }
-    embed.own_name.clone_from(&config.model);
+    if embed.own_name.is_empty() {
+        embed.own_name.clone_from(&config.model);
+    }
     embed.query_prefix.get_or_insert_with(|| config.query_prefix.clone());
     embed.row_prefix.get_or_insert_with(|| config.row_prefix.clone());
     Ok(())

@@ -17,6 +17,9 @@ mod history;
 mod hybrid;
 mod identity;
 mod import;
+#[cfg(test)]
+#[cfg(feature = "inference")]
+mod inference;
 mod kill;
 mod kinds;
 mod machine;

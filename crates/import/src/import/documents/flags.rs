@@ -33,7 +33,7 @@ pub(in crate::import) struct DocumentArgs {
     #[arg(long, conflicts_with_all = OF_ROWS, help_heading = DOCUMENTS)]
     documents: bool,
 
-    /// The most tokens of a chunk, as estimated from its letters [default: 256].
+    /// The most tokens of a chunk. A model that the server runs counts them, and otherwise they are estimated [default: 256, or the model's limit].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(16..), help_heading = DOCUMENTS)]
     pub(super) chunk_tokens: Option<u16>,
 

@@ -10,6 +10,7 @@ use vicinal_terminal::failure::Failure;
 
 use super::contents::{Contents, StoredFile};
 use super::flags::Options;
+use super::window::Window;
 
 const TOKENS_DEFAULT: u16 = 256;
 const READ_SECONDS_DEFAULT: u32 = 60;
@@ -23,6 +24,8 @@ pub(super) struct Reader<'a> {
     pub(super) options: &'a Options<'a>,
     /// See [`collection`](super::collection).
     pub(super) is_full: bool,
+    /// Without one, tokens are estimated.
+    pub(super) window: Option<&'a Window>,
 }
 
 /// What a file turns out to be.
@@ -34,8 +37,24 @@ pub(super) enum Reading {
 }
 
 impl Reader<'_> {
+    /// Refuses chunks that the model would cut.
+    pub(super) fn check_tokens(self) -> Result<(), Failure> {
+        match self.options.own.chunk_tokens.zip(self.window) {
+            Some((tokens, Window { tokens_max, .. })) if usize::from(tokens) > *tokens_max => {
+                Err(Failure::new(format!(
+                    "--chunk-tokens is {tokens}, but the model reads only {tokens_max} tokens of a text; lower it, or leave it out"
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// A file whose digest is stored is not cut again, so a later version of a parser embeds nothing.
-    pub(super) fn read(self, document: &Document, stored: &StoredFile) -> Result<Reading, Failure> {
+    pub(super) async fn read(
+        self,
+        document: &Document,
+        stored: &StoredFile,
+    ) -> Result<Reading, Failure> {
         let bytes = match self.load(document) {
             Ok(bytes) => bytes,
             Err(error) => {
@@ -57,11 +76,11 @@ impl Reader<'_> {
                     Failure::file(&document.path, format_args!("its reader does not run: {error}"))
                 })?;
             match converted {
-                Ok(converted) => self.of_converted(document, &converted),
+                Ok(converted) => self.of_converted(document, &converted).await?,
                 Err(unread) => return Ok(Reading::Bad(Failure::file(&document.path, unread))),
             }
         } else {
-            self.of_text(document, str::from_utf8(&bytes).expect("it was decoded"))
+            self.of_text(document, str::from_utf8(&bytes).expect("it was decoded")).await?
         };
         contents.digest = digest(contents.chunks.len());
         let is_same = contents.places() == stored.places;
@@ -84,21 +103,26 @@ impl Reader<'_> {
         })
     }
 
-    fn of_text(self, document: &Document, text: &str) -> Contents {
+    async fn of_text(self, document: &Document, text: &str) -> Result<Contents, Failure> {
         let has_settings = self.is_full && document.kind == Kind::Markdown;
         let Some(matter) = has_settings.then(|| FrontMatter::of(text)).flatten() else {
-            return Contents { chunks: self.cut(document, None, text), ..Contents::default() };
+            let chunks = self.cut(document, None, text).await?;
+            return Ok(Contents { chunks, ..Contents::default() });
         };
         // A page of nothing but settings is found by them.
         let skipped = if text[matter.bytes..].trim().is_empty() { 0 } else { matter.bytes };
-        let mut chunks = self.cut(document, matter.title.as_deref(), &text[skipped..]);
+        let mut chunks = self.cut(document, matter.title.as_deref(), &text[skipped..]).await?;
         let skipped = text[..skipped].chars().count();
         chunks.iter_mut().for_each(|chunk| chunk.start += skipped);
-        Contents { chunks, front_matter: Some(matter.json), ..Contents::default() }
+        Ok(Contents { chunks, front_matter: Some(matter.json), ..Contents::default() })
     }
 
-    fn of_converted(self, document: &Document, Converted { title, text }: &Converted) -> Contents {
-        let chunks = self.cut(document, title.as_deref(), text);
+    async fn of_converted(
+        self,
+        document: &Document,
+        Converted { title, text }: &Converted,
+    ) -> Result<Contents, Failure> {
+        let chunks = self.cut(document, title.as_deref(), text).await?;
         let mut pages = Vec::new();
         if document.kind == Kind::Pdf {
             let ends = text.chars().enumerate().filter(|(_, letter)| *letter == '\x0c');
@@ -106,17 +130,29 @@ impl Reader<'_> {
             let page = |chunk: &Chunk| 1 + ends.partition_point(|end| *end < chunk.start);
             pages.extend(chunks.iter().map(|it| i64::try_from(page(it)).expect("fewer pages")));
         }
-        Contents { chunks, pages, ..Contents::default() }
+        Ok(Contents { chunks, pages, ..Contents::default() })
     }
 
-    fn cut(self, document: &Document, title: Option<&str>, text: &str) -> Vec<Chunk> {
-        let mut chunker = Chunker::new(self.tokens().into());
+    async fn cut(
+        self,
+        document: &Document,
+        title: Option<&str>,
+        text: &str,
+    ) -> Result<Vec<Chunk>, Failure> {
+        let tokens_max = self.window.map_or(usize::MAX, |window| window.tokens_max);
+        let mut chunker = Chunker::new(tokens_max.min(self.tokens().into()));
         chunker.is_markdown = !matches!(document.kind, Kind::Plain | Kind::Pdf);
         chunker.has_pages = document.kind == Kind::Pdf;
         chunker.has_table_heads = self.is_full;
         let title = if self.is_full { title.unwrap_or(document.plain_title()) } else { "" };
-        let count = |text: &str| Ok::<_, Infallible>(estimated_tokens(text));
-        let Ok(chunks) = chunker.cut_titled(&document.name, title, text, count);
-        chunks
+        let cut = |count: &mut dyn FnMut(&str) -> usize| {
+            let count = |text: &str| Ok::<_, Infallible>(count(text));
+            let Ok(chunks) = chunker.cut_titled(&document.name, title, text, count);
+            chunks
+        };
+        match self.window {
+            Some(window) => window.cut(chunker.tokens, cut).await,
+            None => Ok(cut(&mut estimated_tokens)),
+        }
     }
 }

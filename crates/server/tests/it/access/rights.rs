@@ -38,7 +38,7 @@ pub(super) fn needed(service: &str, method: &str) -> Right {
         ("Search", "Map") | ("Rows", "ListTenants") | (_, "ListDatabases" | "ListModels") => {
             Right::Read
         }
-        ("Rows", "Embed") => Right::Write,
+        ("Rows", "Embed") | (_, "CountTokens") => Right::Write,
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "DropTenant" | "Flush") => Right::Write,
         ("Collections" | "Snapshots" | "Store" | "Trials" | "History", _) | (_, "Stats") => {
             Right::Manage
