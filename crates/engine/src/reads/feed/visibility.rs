@@ -6,7 +6,8 @@
 //! Its own filter never sees a version that has ended. Otherwise the deletes that come would tell it
 //! which old values pass, and it could guess them letter by letter.
 
-use super::{Changes, erased_since};
+use super::Changes;
+use super::marks::erased_since;
 use crate::handle::CollectionHandle;
 use crate::reads::Reading;
 use crate::reads::past::passing;

@@ -18,95 +18,121 @@ const KEY_NANOS: u64 = 30;
 /// Counting groups takes about so many times as long as counting rows, since their hashes are sorted.
 const GROUPS_TIMES: u64 = 10;
 
+/// Whether matches must pass the filters of the facets, which hold the values that a user has ticked.
+#[derive(Clone, Copy)]
+pub(super) enum FacetFilters {
+    Applied,
+    Ignored,
+}
+
 impl PartSearch {
     /// About the time to count and order the matches of one tree.
     pub(super) fn matches_nanos(&self) -> Result<u64> {
-        let forest = &self.forest;
-        let mut each =
-            forest.facets.as_ref().map_or(0, |all| MATCH_NANOS + FACET_NANOS * all.len() as u64);
-        if forest.rules.counts_groups {
-            each *= GROUPS_TIMES;
-        }
-        if let Action::Order(order) = &forest.stages[forest.trees[0].end - 1].action {
-            each += KEY_NANOS + order.keys.first().map_or(0, |key| key.row_nanos());
-        }
-        let texts = forest.sources[0]
-            .texts
-            .iter()
-            .filter(|_| each > 0)
-            .filter_map(|at| forest.stages[*at].text());
-        let mut rows = 0;
-        for ((recipe, text), segment) in
-            texts.flat_map(|text| self.view.segments.iter().map(move |of| (text, of)))
-        {
-            let is_known = text.role != Role::MatchesAll
-                && text.query().patterns().len() == 0
-                && segment.waiting_bytes(recipe) == 0;
-            let slices = is_known.then(|| {
-                Slices::of(segment, (recipe, Asked::Words(text.query())), &Cancel::never())
-            });
-            rows += slices
-                .transpose()?
-                .map_or(u64::MAX, |of| of.listed_rows(text.query()))
-                .min(segment.live_count());
-        }
+        let match_nanos = self.match_nanos();
+        let match_count = if match_nanos == 0 { 0 } else { self.match_count_max()? };
         // Large values keep the work off the threads that read requests. They add no more than that, since
         // their labels may be kept.
+        let value_steps = match_count.saturating_mul(self.facet_steps()?);
+        let values_nanos = value_steps.min(self.resources.inline_nanos_max() + 1);
+        Ok(u64::max(match_count * match_nanos, values_nanos))
+    }
+
+    /// About the time for one match. It is 0 if matches are neither counted nor ordered.
+    fn match_nanos(&self) -> u64 {
+        let forest = &self.forest;
+        let facets = forest.facets.as_ref();
+        let mut nanos = facets.map_or(0, |facets| MATCH_NANOS + FACET_NANOS * facets.len() as u64);
+        if forest.rules.counts_groups {
+            nanos *= GROUPS_TIMES;
+        }
+        let top = &forest.stages[forest.trees[0].end - 1];
+        if let Action::Order(order) = &top.action {
+            nanos += KEY_NANOS + order.keys.first().map_or(0, |key| key.row_nanos());
+        }
+        nanos
+    }
+
+    /// A bound of the first tree's matches, by the lengths of its words' postings where those are at hand.
+    fn match_count_max(&self) -> Result<u64> {
+        let forest = &self.forest;
+        let stages = forest.sources[0].texts.iter().map(|stage| &forest.stages[*stage]);
+        let mut count = 0;
+        for (recipe, text) in stages.filter_map(|stage| stage.text()) {
+            let query = text.query();
+            let has_plain_words = text.role != Role::MatchesAll && query.patterns().len() == 0;
+            for segment in self.view.segments.iter() {
+                count += if has_plain_words && segment.waiting_bytes(recipe) == 0 {
+                    let slices =
+                        Slices::of(segment, (recipe, Asked::Words(query)), &Cancel::never())?;
+                    slices.listed_rows(query).min(segment.live_count())
+                } else {
+                    segment.live_count()
+                };
+            }
+        }
+        Ok(count)
+    }
+
+    /// The steps that the values of all facets take in one row.
+    fn facet_steps(&self) -> Result<u64> {
+        let schema = &self.live.info.spec.schema;
         let mut steps = 0;
-        for facet in forest.facets.iter().flatten() {
-            let (column, _) =
-                Scalar::of_facet(&self.live.info.spec.schema, &facet.asked.by.column)?;
+        for facet in self.forest.facets.iter().flatten() {
+            let (column, _) = Scalar::of_facet(schema, &facet.asked.by.column)?;
             steps += row_steps(column, &self.view);
         }
-        if steps == 0 {
-            return Ok(rows * each);
-        }
-        Ok(u64::max(
-            rows * each,
-            u64::saturating_mul(rows, steps).min(self.resources.inline_nanos_max() + 1),
-        ))
+        Ok(steps)
     }
 }
 
 impl Job<'_> {
-    /// The rows of a segment that the texts of the task's tree match. `is_loose` leaves out the facets' filters.
-    pub(super) fn text_matches(&self, at: usize, is_loose: bool) -> Result<Bitmap> {
-        let (forest, segment, cancel) =
-            (&self.part.forest, &self.view.segments[at], &self.part.cancel);
-        let (len, mut all) = (segment.row_count() as usize, None::<Bitmap>);
-        for stage in forest.sources[forest.tree_of(self.task.stage)]
-            .texts
-            .iter()
-            .map(|at| &forest.stages[*at])
-        {
+    /// The rows of the segment at a place of the view that any text of the task's tree matches.
+    pub(super) fn text_matches(&self, place: usize, facet_filters: FacetFilters) -> Result<Bitmap> {
+        let forest = &self.part.forest;
+        let cancel = &self.part.cancel;
+        let segment = &self.view.segments[place];
+        let row_count = segment.row_count() as usize;
+        let texts = &forest.sources[forest.tree_of(self.task.stage)].texts;
+        let mut united = None::<Bitmap>;
+        for stage in texts.iter().map(|stage| &forest.stages[*stage]) {
             let (recipe, text) = stage.text().ok_or_else(format::unfit)?;
-            let passing = self.passing(if is_loose { stage.loose } else { stage.filter }, at)?;
+            let filter = match facet_filters {
+                FacetFilters::Applied => stage.filter,
+                FacetFilters::Ignored => stage.loose,
+            };
+            let passing = self.passing(filter, place)?;
             if passing.count == 0 {
                 continue;
             }
-            let mut rows = Bitmap::new(len);
+            let mut matches = Bitmap::new(row_count);
             if text.role == Role::MatchesAll {
-                rows = rows.inverted();
+                matches = matches.inverted();
             } else {
                 let slices = Slices::of(segment, (recipe, Asked::Words(text.query())), cancel)?;
-                slices.add_matches(text.query(), text.words_min, &mut rows, cancel)?;
+                slices.add_matches(text.query(), text.words_min, &mut matches, cancel)?;
             }
-            restrict(&mut rows, &passing);
-            all.inspect(|all| rows.unite(all));
-            all = Some(rows);
+            restrict(&mut matches, &passing);
+            assert_eq!(matches.len(), row_count, "matches have a bit for each row of the segment");
+            if let Some(earlier) = &united {
+                matches.unite(earlier);
+            }
+            united = Some(matches);
         }
-        Ok(all.unwrap_or_else(|| Bitmap::new(len)))
+        Ok(united.unwrap_or_else(|| Bitmap::new(row_count)))
     }
 }
 
 /// Keeps those of some rows of a segment that pass.
 pub(super) fn restrict(rows: &mut Bitmap, passing: &Passing) {
-    match passing.rows.as_deref() {
-        _ if passing.count == 0 => *rows = Bitmap::new(rows.len()),
-        Some(all) if all.len() == rows.len() => rows.intersect(all),
-        Some(all) => {
-            rows.intersect(&all.cut(0, u32::try_from(rows.len()).expect("rows have 32 bits")))
-        }
-        None => {}
+    if passing.count == 0 {
+        *rows = Bitmap::new(rows.len());
+        return;
+    }
+    let Some(passing_rows) = passing.rows.as_deref() else { return };
+    if passing_rows.len() == rows.len() {
+        rows.intersect(passing_rows);
+    } else {
+        let row_count = u32::try_from(rows.len()).expect("rows have 32 bits");
+        rows.intersect(&passing_rows.cut(0, row_count));
     }
 }

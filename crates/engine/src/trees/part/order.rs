@@ -16,6 +16,7 @@ use vicinal_types::{Bitmap, Cancel, Result};
 
 use super::Job;
 use super::formula::unanswered;
+use super::matches::FacetFilters;
 use crate::paging::top_n::TopN;
 use crate::trees::forest::{Order, Role};
 use crate::trees::format::{self, Load, Packed, Reply, Row};
@@ -82,7 +83,7 @@ impl Job<'_> {
                     .transpose();
             }
             self.in_time(at, || {
-                let rows = &self.text_matches(at, false)?;
+                let rows = &self.text_matches(at, FacetFilters::Applied)?;
                 let Some((recipe, text)) = text else {
                     return self.first_of(at, rows, keys, &|rows| vec![None; rows.len()]);
                 };

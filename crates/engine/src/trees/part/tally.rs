@@ -7,7 +7,7 @@ use vicinal_types::limits::GROUP_BYTES_MAX;
 use vicinal_types::{Bitmap, ErrorKind, Result, ScalarValue};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::matches::restrict;
+use super::matches::{FacetFilters, restrict};
 use super::{Job, PartSearch};
 use crate::reads::aggregate::{Extremes, KeyColumn};
 use crate::search::GroupKey;
@@ -63,7 +63,7 @@ impl Job<'_> {
                 return Ok(None);
             }
             self.in_time(at, || {
-                let mut rows = self.text_matches(at, true)?;
+                let mut rows = self.text_matches(at, FacetFilters::Ignored)?;
                 if let Some(given) = &given {
                     rows = rows.inverted();
                     restrict(&mut rows, &given[at]);
