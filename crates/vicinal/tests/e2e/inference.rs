@@ -176,7 +176,7 @@ fn a_model_that_cannot_run_is_refused_at_the_start() {
 #[test]
 fn a_column_takes_the_same_files_from_anywhere_and_no_others() {
     // Columns have recorded such hashes, so this one never changes.
-    const HASH: &str = "HASHHERE";
+    const HASH: &str = "3fc62adc8d8e46dd6af945e967b05a8c42f86817a822c5fc97f5e56f9d9888b9";
     let desk = Desk::new(&Tiny::embedder());
     let server = desk.setup.clone().with("MODELS__MINI__SHA256", HASH).start();
     desk.import(&server, &["dog", "cat"]);
