@@ -27,7 +27,7 @@ NEED_ONE_IN = @case '$(ONE_IN)' in '' | 0* | *[!0-9]*) \
 RUNNER := $(LINTED) python3 -B tests/run.py
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build dist program check check-format check-tidy test test-changed t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions drill fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel bench-wheel packages packages-check macos-check arm-check arm-packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
+.PHONY: help deps build dist program check check-format check-tidy test test-changed t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash hunt sim partitions drill fuzz fuzz-check gpu-compile gpu-check docs demo cluster-demo tier-demo fmt lint lint-python test-python test-typescript test-http test-milvus test-console build-all wheel bench-wheel packages packages-check workflows-check test-examples macos-check arm-check arm-packages-check deny image image-gpu deploy-check kubernetes kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -195,6 +195,10 @@ test-python: program ## Runs the Python client's tests and examples on both whee
 test-typescript: program ## Checks the TypeScript client, and runs its tarball in Node and Chromium
 	clients/typescript/check.sh $(TESTED)
 
+test-examples: program ## Runs the Rust client's example against a server
+	$(BUILD) --example tour
+	tests/with-server.sh $(TESTED) $(TARGET_DIR)/debug/examples/tour | grep 'below 100: woollen gloves'
+
 test-http: program ## Tests the HTTP port with curl, schemathesis, Connect and the clients of MCP
 	tests/http/check.sh $(TESTED)
 
@@ -222,6 +226,9 @@ packages: deps ## Builds the wheel, the .deb and the archive into dist/, with pr
 
 packages-check: packages ## Installs them in clean roots and from git (slow; root and debootstrap)
 	deploy/check-packages.sh $(CHECKS)
+
+workflows-check: ## Checks the workflows of GitHub and the script that publishes (actionlint from conda-forge)
+	deploy/release/check.sh
 
 # vicinal-kernels is C++ for tests, which would need Apple's SDK.
 macos-check: deps ## Type-checks all libraries and programs for macOS, on Linux (Rust from conda-forge, if missing)

@@ -7,11 +7,19 @@
 #   debian   the wheel, then the .deb, in a clean Debian without libhwloc; needs root and debootstrap
 #   pythons  the client's tests on each interpreter in PYTHONS, and with the oldest numpy
 #   git      pip and cargo install the last commit from a git URL; compiles the server
+#
+# Without a name, those four run. The others run when they are named:
+#
+#   portable  the portable wheel runs the Python tour against the archive's server
+#   npm       the npm package runs its tour against that server
+#   chart     the chart installs into a real API server, and its pods name the release's image
+#   image     the image runs the demo, and its server gets healthy; needs Docker
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 dist=$(realpath "${DIST:-$tree/dist}")
 work=$(mktemp -d)
-trap 'rm -rf --one-file-system "$work"' EXIT
+container=
+trap '[[ -z $container ]] || docker rm --force --volumes "$container" >/dev/null; rm -rf --one-file-system "$work"' EXIT
 cd "$work"
 
 fail() { printf 'packages: %s\n' "$*" >&2; exit 1; }
@@ -49,7 +57,7 @@ check_debian() {
         || fail "debootstrap failed: $(tail -n 3 debootstrap.log)"
     [[ -z $(find debian -name 'libhwloc*') ]] || fail "the clean root has libhwloc"
     cp "$dist"/*.{whl,deb} "$tree/tests/data/wordnet10k.parquet" "$tree/clients/python/examples/tour.py" debian/srv
-    python3 -m pip download --quiet --only-binary :all: --python-version 3.11 --dest debian/srv numpy
+    python3 -m pip download --quiet --only-binary :all: --python-version 3.11 --dest debian/srv numpy pathspec pyyaml
     within_a_minute inside debian bash -euo pipefail <<'END'
 python3 -m venv /opt/env
 /opt/env/bin/pip install --quiet --no-index /srv/*.whl
@@ -58,6 +66,7 @@ python3 -m venv /opt/env
 END
     within_a_minute inside debian bash -euo pipefail <<'END'
 dpkg --install /srv/*.deb
+vicinal demo | grep 'Loaded 10,000 rows'
 test "$(stat -c '%U %a' /var/lib/vicinal)" = 'vicinal 700'
 : >/tmp/log
 VICINAL_SERVER__ADDRESS=127.0.0.1:0 VICINAL_HTTP__ADDRESS=127.0.0.1:0 \
@@ -110,10 +119,51 @@ check_git() {
     cargo/bin/vicinal demo | grep 'Loaded 10,000 rows'
 }
 
+# Prints the path of the archive's program.
+unpacked_program() {
+    mkdir -p unpacked
+    tar -xzf "$dist"/vicinal-*.tar.gz --strip-components=1 -C unpacked
+    echo "$work/unpacked/bin/vicinal"
+}
+
+check_portable() {
+    python3 -m venv --clear env
+    env/bin/pip install --quiet "$dist"/portable/*.whl
+    VICINAL_PROGRAM=$(unpacked_program) env/bin/python "$tree/clients/python/examples/tour.py" | grep '2999 products'
+}
+
+check_npm() {
+    local node
+    node=$("$tree/deploy/node-env.sh" "$tree/clients/typescript")
+    mkdir project
+    cp "$tree/clients/typescript/examples/tour.js" project
+    echo '{"private": true, "type": "module"}' >project/package.json
+    (cd project && PATH=$node:$PATH npm install --offline --no-audit --no-fund --loglevel=error "$dist"/npm/*.tgz)
+    # shellcheck disable=SC2016
+    PATH=$node:$PATH "$tree/tests/with-server.sh" "$(unpacked_program)" bash -c 'node project/tour.js "$HTTP_ADDRESS"' \
+        | grep 'below 100: woollen gloves'
+}
+
+check_chart() {
+    "$tree/deploy/check-kubernetes.sh" --package "$dist"/chart/*.tgz
+}
+
+check_image() {
+    local image
+    image=$(docker load --quiet --input "$dist"/image/*"-$(uname -m).tar.gz" | sed -n 's/^Loaded image: //p')
+    docker run --rm "$image" demo | grep 'Loaded 10,000 rows'
+    container=$(docker run --detach --health-interval 1s --env VICINAL_AUTH__REQUIRED=always "$image")
+    for _ in {1..60}; do
+        [[ $(docker inspect --format '{{.State.Health.Status}}' "$container") != healthy ]] || return 0
+        sleep 1
+    done
+    fail "the image's server is not healthy after a minute: $(docker logs "$container" 2>&1)"
+}
+
 (cd "$dist" && sha256sum --check SHA256SUMS)
 (($# > 0)) || set -- archive debian pythons git
 for check in "$@"; do
-    declare -F "check_$check" >/dev/null || fail "there is no check $check; choose from archive, debian, pythons, git"
+    declare -F "check_$check" >/dev/null || fail "there is no check $check; choose from archive, debian, pythons, git, portable, npm, chart, image"
     printf '\n== %s\n' "$check"
     "check_$check"
 done

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import shutil
 import signal
 import sys
@@ -123,11 +124,23 @@ def check_manifest(plane: ControlPlane) -> None:
     print("kubernetes: deploy/kubernetes.yaml installs too")
 
 
-def check_all(plane: ControlPlane) -> None:
+def check_package(plane: ControlPlane, package: Path) -> None:
+    space = Namespace(plane, "package", QUOTA)
+    plane.shell(f"helm install vicinal {shlex.quote(str(package))} {WAIT}")
+    space.wait_for_job("vicinal-init")
+    [image] = {pod["spec"]["containers"][0]["image"] for pod in space.nodes(3)}
+    assert image.endswith(f":{package.stem.removeprefix('vicinal-chart-')}"), image
+    print(f"kubernetes: {package.name} installs, with the image {image}")
+
+
+def check_all(plane: ControlPlane, package: Path | None) -> None:
     plane.start()
     metadata = {"name": "disks", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
     disks = {"metadata": metadata, "provisioner": "example.com/disks", "allowVolumeExpansion": True}
     plane.call("POST", "/apis/storage.k8s.io/v1/storageclasses", disks)
+    if package:
+        check_package(plane, package)
+        return
     check_manual(plane)
     check_dependency(plane)
     for released in sorted((DEPLOY / "released-charts").iterdir()):
@@ -137,6 +150,7 @@ def check_all(plane: ControlPlane) -> None:
 
 def main() -> None:
     programs = Path(sys.argv[1]).resolve()
+    package = Path(sys.argv[2]).resolve() if len(sys.argv) > 2 else None
     helm = Path(shutil.which(os.environ["HELM"]) or sys.exit("HELM names no program")).resolve()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     with tempfile.TemporaryDirectory() as scratch:
@@ -149,7 +163,7 @@ def main() -> None:
         os.environ.update(kept)
         with closing(ControlPlane()) as plane:
             try:
-                check_all(plane)
+                check_all(plane, package)
             except Exception:
                 for daemon in plane.daemons:
                     print(f"== {daemon.log}", *daemon.log.read_text().splitlines()[-10:], sep="\n", file=sys.stderr)

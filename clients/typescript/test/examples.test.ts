@@ -35,6 +35,15 @@ for (const [name, page] of Object.entries(PAGES)) {
   });
 }
 
+test("the tour runs twice", async (t) => {
+  const server = await serve();
+  t.after(server.stop);
+  for (let round = 0; round < 2; round++) {
+    const { stdout } = await run(process.execPath, ["build/examples/tour.js", server.http]);
+    assert.equal(stdout, "nearest below 100: woollen gloves\nby words: steel kettle\n");
+  }
+});
+
 test("the manual runs minified in Chromium, on a page of another origin", async (t) => {
   let script = "";
   const site = await listen(t, (request, response) => {
