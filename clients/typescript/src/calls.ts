@@ -37,6 +37,7 @@ export const TRAITS = {
   "Cluster/Upgrade": "",
   "Collections/AddColumn": "database write",
   "Collections/ApplyCollection": "database write",
+  "Collections/CountTokens": "database",
   "Collections/CreateCollection": "database write",
   "Collections/CreateDatabase": "database write",
   "Collections/DescribeCollection": "database",

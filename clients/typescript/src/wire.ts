@@ -118,6 +118,8 @@ export interface Calls {
   "Collections/AddColumn": { request: vicinal_v1_AddColumnRequest; answer: vicinal_v1_AddColumnResponse };
   /** Creates a collection, or updates it to match the declaration. It can change segment limits and indexes, add columns and, with `drop_columns`, drop columns. Live segments are re-indexed in the background while searches continue. It needs the right `manage`. */
   "Collections/ApplyCollection": { request: vicinal_v1_ApplyCollectionRequest; answer: vicinal_v1_ApplyCollectionResponse };
+  /** Counts the tokens of texts by a model that the server runs, so that chunks can be cut to fit it. It needs the right `write`. */
+  "Collections/CountTokens": { request: vicinal_v1_CountTokensRequest; answer: vicinal_v1_CountTokensResponse };
   /** Creates a collection. ALREADY_EXISTS if there is one of that name or alias. It needs the right `manage`. */
   "Collections/CreateCollection": { request: vicinal_v1_CreateCollectionRequest; answer: vicinal_v1_CreateCollectionResponse };
   /** Creates a database without collections. A database is also made by its first collection. It needs feature level 13. ALREADY_EXISTS if it is there. It needs the right `manage`. */
@@ -2682,6 +2684,22 @@ export type vicinal_v1_CountResponse = {
   rows?: string | undefined;
 };
 
+export type vicinal_v1_CountTokensRequest = {
+  /** The name of a collection that may use the model. It need not exist. */
+  collection?: string | undefined;
+  /** Default: `default`. */
+  database?: string | undefined;
+  /** A model that embeds and has `tokens_max`. */
+  model?: string | undefined;
+  /** At most 16,384. No prefix is added. */
+  texts?: Array<string> | undefined;
+};
+
+export type vicinal_v1_CountTokensResponse = {
+  /** One for each text, with the marks that the model adds. A text that the model would cut counts as `tokens_max` + 1. */
+  counts?: Array<number> | undefined;
+};
+
 export type vicinal_v1_CreateCollectionRequest = {
   /** Default: `default`, which exists from the start. */
   database?: string | undefined;
@@ -4071,6 +4089,8 @@ export type vicinal_v1_Model = {
   ownName?: string | undefined;
   queryPrefix?: string | undefined;
   rowPrefix?: string | undefined;
+  /** The tokens that it reads of a text, if the server runs it. Otherwise 0. */
+  tokensMax?: number | undefined;
 };
 
 /** What a model did for a search. */
