@@ -20,7 +20,7 @@ id: int64
 
 # How many shards the rows are spread over, by the hash of their ids or of their shard key: 1
 # (default) to 1024. Raising it splits shards while they are in use; it cannot be lowered. A write
-# is atomic in each shard; see docs/shards.md.
+# is atomic in each shard; see docs/nodes.md.
 shards: 1
 
 # Whether a shard splits by itself when its live rows and their indexes reach split_above_bytes, at

@@ -136,8 +136,8 @@ def alert_problems(rule: Any) -> Iterator[str]:
         yield f"{name} is {rule['health']} and {rule['state']} on a healthy server"
     if f"- alertname: {name}\n" not in tests or f"{{alertname: {name}, " not in tests:
         yield f"{name} needs a test in which it fires, and one in which it is silent"
-    if f"`{name}`" not in (TREE / "docs/dashboards.md").read_text():
-        yield f"{name} is not in docs/dashboards.md"
+    if f"`{name}`" not in (TREE / "docs/monitoring.md").read_text():
+        yield f"{name} is not in docs/monitoring.md"
 
 
 def problems(prometheus: str, work: Callable[[], None]) -> list[str]:

@@ -1,5 +1,5 @@
 # Prometheus and Grafana beside the cluster of compose.yaml, once that runs. They need two more
-# files in the folder of secrets, which docs/dashboards.md shows how to make.
+# files in the folder of secrets, which docs/monitoring.md shows how to make.
 #
 #   docker compose -f compose.yaml -f compose.monitoring.yaml up -d
 services:

@@ -1,4 +1,4 @@
-# A cluster of three nodes on one machine. docs/deploying.md explains it.
+# A cluster of three nodes on one machine. docs/kubernetes.md explains it.
 #
 #   make image
 #   install -d -m 0700 deploy/secrets

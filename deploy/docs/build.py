@@ -3,9 +3,10 @@
     build.py FOLDER
 
 The site is then in FOLDER/site. Its pages keep the places that they have in the tree, so the same links work in both.
-docs/README.md gives the navigation.
+docs/README.md gives the navigation. A page that has moved becomes a redirect.
 """
 
+import html
 import json
 import re
 import shutil
@@ -15,6 +16,7 @@ from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[2]
 LINK = re.compile(r"\]\((?![a-z]+:|#)([^)#]+)")
+MOVED = re.compile(r"(?m)^This page has moved to \[(.+)\]\((.+)\)\.$")
 
 
 def navigation() -> list[dict[str, object]]:
@@ -41,6 +43,19 @@ def copy_linked(file: Path, to: Path) -> None:
         copy_linked(linked, to)
 
 
+def add_redirects(site: Path) -> None:
+    for file in sorted((TREE / "docs").rglob("*.md")):
+        if moved := MOVED.search(file.read_text()):
+            target = moved[2].replace(".md", ".html")
+            page = (site / file.relative_to(TREE)).with_suffix(".html")
+            if not (page.parent / target.partition("#")[0]).is_file():
+                sys.exit(f"{file.relative_to(TREE)}: the site has no page {moved[2]}")
+            page.write_text(
+                f'<!doctype html><meta charset="utf-8"><meta http-equiv="refresh" content="0; url={target}">\n'
+                f'<title>Moved</title><p>This page has moved to <a href="{target}">{html.escape(moved[1])}</a>.</p>\n'
+            )
+
+
 def main(folder: Path) -> None:
     for made in ("pages", "site", ".cache"):
         if (folder / made).exists():
@@ -52,6 +67,7 @@ def main(folder: Path) -> None:
     generator = Path(sys.executable).with_name("zensical")
     if subprocess.run([generator, "build", "--strict"], cwd=folder, check=False).returncode != 0:
         sys.exit("the site has the faults above")
+    add_redirects(folder / "site")
     print(f"built: {folder / 'site/index.html'}")
 
 

@@ -1,4 +1,4 @@
-# Alerts for Vicinal. docs/dashboards.md says what to do about each.
+# Alerts for Vicinal. docs/monitoring.md says what to do about each.
 # They take one `job` for one cluster.
 groups:
   - name: vicinal-requests

@@ -1,4 +1,4 @@
-# Prometheus beside the cluster of deploy/compose.yaml. docs/dashboards.md explains it.
+# Prometheus beside the cluster of deploy/compose.yaml. docs/monitoring.md explains it.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

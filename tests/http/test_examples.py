@@ -22,10 +22,11 @@ vicinal() { "$PROGRAM" "$@"; }
 """
 
 
-def blocks(page: Path, language: str = "sh") -> list[str]:
-    return re.findall(
-        rf"^ *```{language}\n(.*?)^ *```$", page.read_text(), re.DOTALL | re.MULTILINE
-    )
+def blocks(page: Path, language: str = "sh", section: str = "") -> list[str]:
+    text = page.read_text()
+    if section:
+        text = text.split(f"\n## {section}\n")[1].split("\n## ")[0]
+    return re.findall(rf"^ *```{language}\n(.*?)^ *```$", text, re.DOTALL | re.MULTILINE)
 
 
 def run(script: str, server: Server) -> str:
@@ -50,9 +51,17 @@ def run(script: str, server: Server) -> str:
     return done.stdout
 
 
-@pytest.mark.parametrize("name", ["http.md", "http-port.md", "mcp.md", "declarations.md"])
-def test_every_example_of_a_page_runs(name: str) -> None:
-    examples = blocks(DOCS / name)
+@pytest.mark.parametrize(
+    ("name", "section"),
+    [
+        ("http.md", ""),
+        ("tls.md", "The HTTP port"),
+        ("mcp.md", ""),
+        ("collections.md", "Declarations in JSON"),
+    ],
+)
+def test_every_example_of_a_page_runs(name: str, section: str) -> None:
+    examples = blocks(DOCS / name, section=section)
     assert examples
     with serving({"mcp.enabled": "true"}) as server:
         printed = run("".join(examples), server)

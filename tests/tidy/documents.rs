@@ -92,6 +92,40 @@ pub(crate) fn unlisted_page(path: &str, contents: &str) -> Vec<Offence> {
     vec![Offence::new(path, 1, "list this page in docs/README.md")]
 }
 
+/// Whether a page only says where its topic has gone. `deploy/docs/build.py` knows the same sentence.
+pub(crate) fn is_redirect(text: &str) -> bool {
+    text.lines().nth(2).is_some_and(|line| line.starts_with("This page has moved to ["))
+}
+
+/// Links to pages that have moved, and their paths in any text.
+pub(crate) fn old_addresses(path: &str, text: &str, moved: &[&str]) -> Vec<Offence> {
+    let mut found = Vec::new();
+    for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| line.contains(".md")) {
+        let linked = Vec::from_iter(link_targets(line).map(|target| resolved(path, target)));
+        for page in moved {
+            if line.contains(page) || linked.iter().any(|target| target == page) {
+                let what = format!("`{page}` has moved: name the page that it leads to");
+                found.push(Offence::new(path, number, what));
+            }
+        }
+    }
+    found
+}
+
+/// The path from the root that a link in a document leads to.
+fn resolved(path: &str, target: &str) -> String {
+    let mut parts = Vec::from_iter(path.split('/'));
+    parts.pop();
+    for part in target.split('/') {
+        if part == ".." {
+            parts.pop();
+        } else {
+            parts.push(part);
+        }
+    }
+    parts.join("/")
+}
+
 /// A short hash of the API's definition, over paths and texts in order of path.
 pub(crate) fn proto_hash<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let mut hasher = Xxh3::new();
@@ -254,6 +288,14 @@ mod tests {
         let contents = "| [A](a.md) |";
         assert!(unlisted_page("docs/a.md", contents).is_empty());
         assert_eq!(lines(&unlisted_page("docs/b.md", contents)), [1]);
+    }
+
+    #[test]
+    fn address_of_a_moved_page_is_found() {
+        assert!(is_redirect("# A\n\nThis page has moved to [B](b.md).\n"));
+        assert!(!is_redirect("# A\n\nThis page says how a node has moved.\n"));
+        let text = "[own](a.md)\n[old](../a.md#c)\nsee docs/a.md";
+        assert_eq!(lines(&old_addresses("docs/x/b.md", text, &["docs/a.md"])), [2, 3]);
     }
 
     #[test]

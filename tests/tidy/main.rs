@@ -193,8 +193,20 @@ fn every_page_of_the_manual_is_listed() {
     let tree = Tree::read();
     check_files(
         |path| path.starts_with("docs/") && path.ends_with(".md") && path != "docs/README.md",
-        |path, _| documents::unlisted_page(path, tree.text("docs/README.md")),
+        |path, text| match documents::is_redirect(text) {
+            true => Vec::new(),
+            false => documents::unlisted_page(path, tree.text("docs/README.md")),
+        },
     );
+}
+
+#[test]
+fn nothing_leads_to_a_page_that_has_moved() {
+    let tree = Tree::read();
+    let pages = tree.files().filter(|(path, _)| path.starts_with("docs/"));
+    let moved = pages.filter(|(_, text)| documents::is_redirect(text)).map(|(path, _)| path);
+    let moved = Vec::from_iter(moved);
+    check_files(|_| true, |path, text| documents::old_addresses(path, text, &moved));
 }
 
 #[test]

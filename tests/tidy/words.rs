@@ -49,7 +49,7 @@ const PUBLIC_FOLDERS: [&str; 9] =
 
 /// The page and heading of the tables that say which release brought what.
 const RELEASE_TABLES: [(&str, &str); 2] =
-    [("ARCHITECTURE.md", "## Formats and versions"), ("docs/operating.md", "## Feature levels")];
+    [("docs/internals/formats.md", "## The formats"), ("docs/upgrading.md", "## Feature levels")];
 
 /// Statements that begin with `matches!(`: the answer is thrown away.
 pub(crate) fn idle_matches(path: &str, text: &str) -> Vec<Offence> {
@@ -253,7 +253,7 @@ mod tests {
         let releases = releases("# Changelog\n## 0.2.0\n- 0.3.0\n## 0.1.0\n");
         let text = "Since 0.1.0.\n10.0.1.0, 0.3.0\n## Feature levels\n| 4 | 0.1.0 |\nv0.2.0\n\
                     ## Other\n| 0.2.0 |";
-        assert_eq!(lines(&named_releases("docs/operating.md", text, &releases)), [1, 5, 7]);
+        assert_eq!(lines(&named_releases("docs/upgrading.md", text, &releases)), [1, 5, 7]);
         assert_eq!(lines(&named_releases("docs/a.md", text, &releases)), [1, 4, 5, 7]);
     }
 

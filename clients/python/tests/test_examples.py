@@ -40,7 +40,7 @@ def test_semantic_search() -> None:
     assert "puppy" in example("semantic_search.py", "dogs at play", "notes.txt").splitlines()[0]
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/python.md", "docs/python-ranking.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/python.md", "docs/ranking.md"])
 def test_the_manual_runs(page: str) -> None:
     """Blocks marked `py` need the reader's own server or model, and are left out."""
     blocks = re.findall(r"(?s)```python\n(.*?)```", (PACKAGE.parents[1] / page).read_text())

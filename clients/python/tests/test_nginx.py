@@ -20,7 +20,7 @@ import vicinal
 from vicinal import Database, MultiVector, ResourceExhausted, SparseVector, Vector
 from vicinal._build import IS_PORTABLE
 
-MANUAL = Path(__file__).parents[3] / "docs/nginx.md"
+MANUAL = Path(__file__).parents[3] / "docs/tls.md"
 # Debian's settings, with all files in the test's folder.
 MAIN = """
 daemon off;

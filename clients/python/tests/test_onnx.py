@@ -115,7 +115,7 @@ def test_telemetry_is_off_before_the_runtime_loads_unless_it_was_chosen(
 
 
 def test_the_five_lines_of_the_manual_run(tmp_path: Path) -> None:
-    page = (Path(__file__).parents[3] / "docs/python-models.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/models.md").read_text()
     code = "\n".join(re.findall(r"(?s)```python\n(.*?)```", page))
     printed = subprocess.check_output([sys.executable, "-c", code], text=True, cwd=tmp_path)
     assert "puppy" in printed.splitlines()[1]

@@ -37,7 +37,7 @@ const PAGES = [
   { title: "Indexes", key: "i", view: Indexes, group: "Collection", icon: "M10 3l7 4-7 4-7-4zM3 10.5l7 4 7-4M3 14l7 4 7-4" },
   { title: "Tenants", key: "n", view: Tenants, group: "Collection", icon: "M3 17V7h6v10M9 17V3h8v14M2 17h16M12 7h2M12 11h2" },
   { title: "History", key: "y", view: Past, group: "Server", icon: "M3 10a7 7 0 102-5L3 7M3 3v4h4M10 6v4l3 2" },
-  { title: "Snapshots", key: "s", view: Snapshots, help: { page: "snapshots" }, group: "Server", isForManagers: true, icon: "M2 4h16v4H2zM4 8v9h12V8M8 11h4" },
+  { title: "Snapshots", key: "s", view: Snapshots, help: { page: "backups" }, group: "Server", isForManagers: true, icon: "M2 4h16v4H2zM4 8v9h12V8M8 11h4" },
   { title: "Requests", key: "r", view: Requests, help: { part: "sending-requests" }, group: "Server", icon: "M3 5l5 5-5 5M11 15h6" },
   { title: "Topology", key: "t", view: Topology, group: "Server", isForAdmins: true, icon: "M8 3h4v4H8zM2 13h4v4H2zM14 13h4v4h-4zM10 7v3M4 13v-3h12v3" },
   { title: "Health", key: "h", view: Health, group: "Server", isForAdmins: true, icon: "M2 10h4l2-6 4 12 2-6h4" },

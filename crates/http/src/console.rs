@@ -19,7 +19,7 @@ const MANUAL: &[(&str, &str, &[u8])] = &[
     ("manual/collections.md", TEXT, include_bytes!("../../../docs/collections.md")),
     ("manual/filters.md", TEXT, include_bytes!("../../../docs/filters.md")),
     ("manual/words.md", TEXT, include_bytes!("../../../docs/words.md")),
-    ("manual/snapshots.md", TEXT, include_bytes!("../../../docs/snapshots.md")),
+    ("manual/backups.md", TEXT, include_bytes!("../../../docs/backups.md")),
 ];
 
 /// Begins the cookie that lists where the user has allowed pictures from, with `|` between them.

@@ -1,7 +1,7 @@
 //! The doctor's rules: from what a node has seen to findings with a cause, a remedy and a gain.
 //!
 //! A rule speaks only if it has seen enough to be sure, so a fresh or idle server has no finding.
-//! `docs/doctor.md` lists the rules with their thresholds.
+//! `docs/troubleshooting.md` lists the rules with their thresholds.
 
 mod evidence;
 mod finding;

@@ -9,7 +9,7 @@ const INTRODUCTION: &str = "
 The gRPC package `vicinal.v1`: first its services, then its messages and enums.
 [Getting started](../start.md#over-grpc) shows a first call.
 
-A [right](../access.md#rights) is needed on the request's database or collection, unless it says \"on `*`\".
+A [right](../access.md#roles-and-rights) is needed on the request's database or collection, unless it says \"on `*`\".
 ";
 
 /// A service, a message or an enum.

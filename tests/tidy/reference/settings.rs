@@ -3,7 +3,7 @@
 use super::{head, prose};
 
 const INTRODUCTION: &str = "
-Every setting of a server, with its default. [Configuration](../configuration.md) says how to set them.
+Every setting of a server, with its default. [Configuration](../operating.md#configuration) says how to set them.
 ";
 
 /// A table for each section. A comment's example, behind an empty line of it, is left out.

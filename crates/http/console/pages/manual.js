@@ -7,7 +7,7 @@ import { html, useLayoutEffect } from "../lib/view.js";
 import { Code, Head, shown } from "../parts/basics.js";
 import { lexer } from "../vendor/marked.js";
 
-const PAGES = new Map(Object.entries({ console: "The console", collections: "Collections", filters: "Filters", words: "Search by words", snapshots: "Snapshots" }));
+const PAGES = new Map(Object.entries({ console: "The console", collections: "Collections", filters: "Filters", words: "Full-text search", backups: "Snapshots" }));
 
 /** @param {Page} props */
 export function Manual({ query }) {

@@ -150,7 +150,7 @@ fn check_words(finding: &Finding) {
     assert!([sign, cause, advice, command].iter().all(|text| !text.is_empty()), "{finding:?}");
     assert!(finding.figures.iter().all(|(_, figure)| figure.is_finite()), "{finding:?}");
     assert!(gain.is_none_or(|gain| 0.0 < gain.after && gain.after < gain.before), "{finding:?}");
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/doctor.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/troubleshooting.md");
     let page = std::fs::read_to_string(page).unwrap();
     assert!(
         page.contains(&format!("| `{}` |", finding.rule)),
