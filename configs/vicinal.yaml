@@ -449,21 +449,22 @@ snapshots:
   # Bytes in a second that each snapshot, restore or verification moves at most.
   # 0: as many as it can. At least 65,536 else.
   bytes_per_second: 0
-  # This node takes a backup so often: a snapshot of all databases, which it reads back.
-  # One node of a cluster is enough. 0: never.
+  # Seconds between the backups of this node. A backup is a snapshot of all databases,
+  # which the node verifies. One node of a cluster is enough. 0: never.
   every_s: 0
   # The backups that stay. The others of this cluster are deleted after each new one.
   keep:
-    # The newest so many. At least 1.
+    # How many of the newest backups to keep. At least 1.
     last: 24
-    # The newest of each of the last so many days that have one, in UTC.
+    # For how many days to keep each day's newest backup. Only days that have one count, in UTC.
     days: 7
     # The same for weeks, which begin on Monday.
     weeks: 4
   # How often a backup is read whole, and not only its new files. 0: only the first.
   verify_s: 604800
   # Whether backups, and an admin's snapshots of all databases in `store`, hold users, keys
-  # and roles. Whoever can read their hashes in the store can then sign in as any of them.
+  # and roles. Whoever can read the store can use their hashes to guess weak passwords,
+  # and below feature level 17 to sign in to the console.
   access: false
 
 # The models that vector columns may name in `embed`, by name. The server runs one with a `source`: a

@@ -23,7 +23,7 @@ class Stage:
     name: its name in `Hits.stages`. By default that of its column or text index, or of its kind,
         like "fuse".
     weight: its weight as an input of `Fuse`, by default 1.
-    depth: the rows that it hands up, by default 100, or `k` if that is more. The depth of the top
+    depth: the rows that it passes on, by default 100, or `k` if that is more. The depth of the top
         stage is the default for the others.
     filter, parameters: a condition for this stage and its inputs.
     radius: the score at which its rows end.
@@ -32,7 +32,7 @@ class Stage:
     def __init__(self, inputs: object, options: StageOptions) -> None:
         check_keywords(options, StageOptions.__annotations__)
         if options.get("depth") == 0:
-            raise InvalidArgument("`depth` cannot be 0; a stage hands up at least one row")
+            raise InvalidArgument("`depth` cannot be 0; a stage must return at least one row")
         self.inputs: list[Stage] = []
         self.options = options
         for stage in inputs if is_many(inputs) else [inputs]:

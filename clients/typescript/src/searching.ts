@@ -96,7 +96,7 @@ export type Stage = (
     name: string;
     /** Its weight as an input of a fusion, by default 1. */
     weight: number;
-    /** The rows that it hands up, by default 100. */
+    /** The rows that it passes on, by default 100. */
     depth: number;
     /** The score at which its rows end. */
     radius: number;
@@ -227,9 +227,9 @@ export interface Hit<R = Row, Names = never> {
 export interface Hits<R = Row, Names = never> {
   /** Nearest first. */
   hits: Hit<R, Names>[];
-  /** With `total` or `facets`, all rows that the text finds, and those that a vector hands up. */
+  /** With `total` or `facets`, all rows that the text finds, and those that a vector returns. */
   total?: number;
-  /** Whether a stage has handed up all that its `depth` allows, so that more might match. */
+  /** Whether a stage has reached its `depth`, so that more rows might match. */
   totalIsBounded?: boolean;
   facets?: FacetCounts[];
   /** Set if there are fewer than `k` hits because a stage has reached its `depth`. */

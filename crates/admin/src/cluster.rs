@@ -57,7 +57,7 @@ pub enum Placement {
     #[command(after_help = shards::MOVE_EXAMPLES)]
     Move(shards::MoveArgs),
 
-    /// Let a shard's replicas stay where they were before a move.
+    /// Cancel the move of a shard's replica, and keep the old replica.
     #[command(after_help = shards::CANCEL_EXAMPLES)]
     CancelMove(shards::CancelArgs),
 

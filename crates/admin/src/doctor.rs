@@ -19,7 +19,7 @@ pub struct Args {
     #[command(flatten)]
     flags: Flags,
 
-    /// Judge the requests of this time, at most 10min.
+    /// How far back to look at requests, at most 10min.
     #[arg(long, value_name = "TIME", default_value = "1min", value_parser = seconds)]
     span: u32,
 }

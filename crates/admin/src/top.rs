@@ -43,7 +43,7 @@ pub struct Args {
     #[arg(long, value_name = "DATE", value_parser = unix_seconds)]
     until: Option<u64>,
 
-    /// Print once. So do --step, --until, --json and a pipe.
+    /// Print once instead of updating live. --step, --until, --json and piped output imply this.
     #[arg(long)]
     once: bool,
 

@@ -28,7 +28,7 @@ pub struct Args {
     #[arg(long, value_name = "NAME")]
     column: Option<String>,
 
-    /// Then erase it for good, with the past and the earlier drops of this collection's name.
+    /// Also erase the dropped data permanently, together with the collection's history and earlier dropped collections of the same name.
     #[arg(long)]
     erase: bool,
 

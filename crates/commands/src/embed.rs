@@ -51,7 +51,7 @@ pub struct Args {
     #[arg(long, value_parser = parse_element, value_name = "f32|f16|bf16", requires = "model")]
     element: Option<ElementType>,
 
-    /// Pass over the rows whose texts the model refuses. Otherwise the first one stops the command.
+    /// Skip the rows whose texts the model refuses. Otherwise the first one stops the command.
     #[arg(long)]
     skip_refused: bool,
 

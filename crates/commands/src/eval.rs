@@ -47,7 +47,7 @@ pub struct Args {
     #[arg(value_name = "FILE")]
     queries: PathBuf,
 
-    /// The hits that count.
+    /// Number of hits of each query that are evaluated.
     #[arg(short, long, default_value_t = 10)]
     k: u32,
 

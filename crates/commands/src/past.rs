@@ -24,7 +24,7 @@ impl<'a> Past<'a> {
         let room_bytes = described.ok().and_then(|answer| answer.ok()?.history_room_bytes);
         if let Some(bytes) = room_bytes {
             output::note(format_args!(
-                "warning: the server's disk is so full that it keeps only {} of past, so this may be final",
+                "warning: the server's disk is so full that it keeps only {} of history, so this may be final",
                 output::bytes(bytes)
             ));
         }
@@ -45,7 +45,7 @@ impl<'a> Past<'a> {
             && let Some(advice) = self.way_back.by_positions(target, positions)
         {
             let doubt =
-                if self.room_bytes.is_some() { "if the past has room for it, " } else { "" };
+                if self.room_bytes.is_some() { "if the history has room for it, " } else { "" };
             output::note(format_args!("{doubt}{advice}"));
         }
     }

@@ -7,8 +7,8 @@ pub(crate) fn told(recall: &ExpectedRecall) -> String {
     let ExpectedRecall { mean, at_least, queries, .. } = recall;
     let grounds = match recall.grounds() {
         RecallGrounds::Exact => return "recall 1: all rows that pass are compared".to_owned(),
-        RecallGrounds::Queries => format!("by {queries} queries"),
-        RecallGrounds::Rows => format!("by {queries} rows as queries"),
+        RecallGrounds::Queries => format!("estimated from {queries} real queries"),
+        RecallGrounds::Rows => format!("estimated with {queries} stored rows as test queries"),
         RecallGrounds::Codes => "by the errors of codes".to_owned(),
         RecallGrounds::Nothing | RecallGrounds::Unspecified => {
             return format!(
@@ -30,8 +30,8 @@ mod tests {
             let recall = ExpectedRecall { mean: 0.97, at_least: 0.95, grounds, queries: 256 };
             assert!(told(&recall).ends_with(expected), "{}", told(&recall));
         };
-        check(RecallGrounds::Rows, "at least 0.950, by 256 rows as queries");
-        check(RecallGrounds::Queries, "by 256 queries");
+        check(RecallGrounds::Rows, "at least 0.950, estimated with 256 stored rows as test queries");
+        check(RecallGrounds::Queries, "estimated from 256 real queries");
         check(RecallGrounds::Codes, "by the errors of codes");
         check(RecallGrounds::Nothing, "about 0.97, not measured on searches like this one");
         check(RecallGrounds::Exact, "recall 1: all rows that pass are compared");

@@ -227,7 +227,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             output::note("from the result cache");
         }
         if found.hits.ended_by_depth && !found.hits.rows.is_empty() {
-            output::note("--depth has ended the hits; raise it for more");
+            output::note("there are fewer hits than k because a stage reached its --depth; raise --depth for more");
         }
         let (missing_rows, matches) = (found.missing_rows.clone(), found.hits.matches.clone());
         if args.json {
@@ -320,7 +320,7 @@ fn note_nothing(pages: &[Found<Ranked>], search: &SearchArgs) {
     }
     let wanted = if search.question.is_dense() { "" } else { "matches, " };
     output::note(format_args!(
-        "nothing found: no row {wanted}passes the filter and is within the bounds, or there are none"
+        "nothing found: no row {wanted}passes the filter and is within the radius, or the collection is empty"
     ));
     if search.offset > 0 && pages.iter().any(|found| !found.hits.stages.is_empty()) {
         output::note(

@@ -29,14 +29,14 @@ Examples:
 /// The commands of `vicinal standby`.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Show whether a server is a standby, of whom, and how far it is.
+    /// Show whether a server is a standby, which primary it follows, and its replication lag.
     #[command(after_help = EXAMPLES)]
     Status(Flags),
 
-    /// Let a standby take writes, since its primary is lost. No sync can write it afterwards.
+    /// Fail over: make a standby accept writes after its primary is lost. It refuses `vicinal sync` from then on.
     #[command(after_help = EXAMPLES)]
     Promote {
-        /// Also if some copies are not whole, or a switch-over has handed its work to the other site.
+        /// Promote even if some collections are not completely copied, or a switch-over may already have promoted the other site.
         #[arg(long)]
         force: bool,
         /// Do not ask for confirmation.
@@ -47,7 +47,7 @@ pub enum Command {
         flags: Flags,
     },
 
-    /// Make a server refuse writes, and let a sync replace its rows. A clone keeps those that only it has.
+    /// Make a server read-only, so that it can become a standby. Before a sync replaces rows that only this server has, it saves them in a clone.
     #[command(after_help = EXAMPLES)]
     Demote {
         /// Do not ask for confirmation.
@@ -72,7 +72,7 @@ pub enum Command {
 
 /// The flags that all commands of `vicinal standby` share.
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("database", |of| of.help("The role of only this database [default: that of all]").env(None)))]
+#[command(mut_arg("database", |of| of.help("Act on the standby role of this database only [default: the role of the whole server]").env(None)))]
 pub struct Flags {
     /// Print JSON.
     #[arg(long)]
@@ -156,7 +156,7 @@ async fn promote(mut asked: PromoteRequest, flags: &Flags, asks: bool) -> Result
     }
     let already = if before.is_none() { "already " } else { "" };
     output::line(format_args!(
-        "{already}promoted at {}: this server takes writes, and none of a sync",
+        "{already}promoted at {}: this server now accepts writes from clients, and refuses those of `vicinal sync`",
         shown::time(role.promoted_us)
     ))?;
     warnings.into_iter().for_each(output::note);
@@ -187,7 +187,7 @@ async fn demote(flags: &Flags, asks: bool) -> Result<(), Failure> {
         } else {
             ""
         };
-        output::note(format_args!("start `vicinal sync --standby` towards it{back}"));
+        output::note(format_args!("start `vicinal sync --standby` with this server as --address{back}"));
     } else {
         output::line(format_args!("it already is a standby of {}", role.source))?;
     }

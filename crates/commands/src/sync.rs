@@ -48,7 +48,7 @@ Examples:
   vicinal sync --from postgres://app@db/shop --table docs -c docs --where 'NOT is_draft' --only title,body --text body
   vicinal sync --from postgres://app@db/shop --table docs -c docs --remove
   vicinal sync --from vicinal://primary:7878 -A standby:7878 --standby
-  vicinal sync --from vicinal://a:7878,b:7878,c:7878 --standby --access --http 127.0.0.1:7880
+  vicinal sync --from vicinal://a:7878,b:7878,c:7878 --standby --access --http 127.0.0.1:7881
   vicinal sync --from vicinal://primary:7878 -A standby:7878 --check";
 
 /// The arguments of `vicinal sync`.
@@ -63,7 +63,7 @@ pub struct Args {
     #[command(flatten)]
     table: TableArgs,
 
-    /// The file that keeps the cursors, and which collections are copies. A table needs none [default for a table: COLLECTION.sync.json, if it exists].
+    /// A file for the sync's position and its list of copied collections. A Postgres sync normally stores its position with the collection instead [default for a table: COLLECTION.sync.json, if it exists].
     #[arg(long, value_name = "FILE", required_unless_present_any = ["check", "table", "standby"])]
     state: Option<PathBuf>,
 
@@ -89,7 +89,7 @@ pub struct Args {
     #[arg(long, conflicts_with = "snapshot")]
     repair: bool,
 
-    /// Also take over collections that have rows of their own. A standby keeps those in a clone.
+    /// Overwrite collections of the destination that already have rows. The rows that are replaced are saved in a clone.
     #[arg(long)]
     overwrite: bool,
 

@@ -36,7 +36,7 @@ pub struct Args {
     #[arg(long, group = "writes", value_name = "SHARD:INDEX,…", value_delimiter = ',', value_parser = parse_writes)]
     write: Vec<Writes>,
 
-    /// Refuse unless the id of the server's cluster begins like this. At another site, the same positions are other writes.
+    /// Run only if the server's cluster id begins with ID. In another cluster, such as a standby, the same positions name different writes.
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     cluster: Option<String>,
 

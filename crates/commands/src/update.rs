@@ -57,8 +57,8 @@ pub struct Args {
     #[arg(long, requires = "filter", conflicts_with = "ids")]
     in_parts: bool,
 
-    /// Go on with an update in parts that was interrupted. It has printed this word.
-    #[arg(long = "continue", value_name = "WORD", requires = "in_parts", value_parser = Progress::parse)]
+    /// Resume an interrupted --in-parts update, with the token that it printed.
+    #[arg(long = "continue", value_name = "TOKEN", requires = "in_parts", value_parser = Progress::parse)]
     progress: Option<Progress>,
 
     /// Print JSON.

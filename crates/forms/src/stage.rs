@@ -96,7 +96,7 @@ pub struct Stage<V, I> {
     #[serde(alias = "params")]
     #[schemars(with = "Parameters")]
     pub parameters: Option<V>,
-    /// The rows that it hands up. Default: 100.
+    /// The most rows that it passes to the next stage. Default: 100.
     pub depth: u32,
     /// Its name in the `stages` of a hit.
     pub name: String,

@@ -168,7 +168,7 @@ impl Auth {
             }
             if !before.has_callers() && registry.has_callers() {
                 return Err(Error::invalid(
-                    "the first user or key closes the server to all others, so it needs the role `admin`",
+                    "the first user or key must have the role `admin`, because every request needs credentials from then on",
                 ));
             }
             Ok(outcome)

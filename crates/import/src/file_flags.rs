@@ -13,7 +13,7 @@ use vicinal_terminal::failure::Failure;
 pub(crate) struct FileArgs {
     /// Files, folders or patterns; `-` is standard input. Parquet, CSV, TSV, JSON, JSON Lines,
     /// Arrow, .npy, .npz, HDF5, safetensors, .fvecs, .fbin, GloVe and word2vec are read, also
-    /// gzipped. A folder of Markdown and text files is cut into chunks.
+    /// gzipped. A folder of Markdown, text, HTML, PDF and Word files is split into chunks.
     #[arg(value_name = "FILE", required = true)]
     pub(crate) files: Vec<PathBuf>,
 

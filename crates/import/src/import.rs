@@ -101,7 +101,7 @@ pub struct Args {
     #[command(flatten)]
     tiering: TierArgs,
 
-    /// Number rows without ids behind the greatest id of the collection, instead of from 0.
+    /// Number rows that have no ids starting after the collection's greatest id, instead of from 0.
     #[arg(long, conflicts_with_all = ["id", "first_id", "overwriting"])]
     append: bool,
 

@@ -229,7 +229,7 @@ impl DiskRoom {
         }
         let (dir, within) = (self.directory.display(), self.within_limit());
         Err(Error::exhausted(format!(
-            "the disk of {dir} has {available} bytes free{within}, writes need {needed}; free some or lower storage.disk_reserve_bytes; reads, deletes and drops go on"
+            "the disk of {dir} has {available} bytes free{within}, writes need {needed}; free disk space or lower storage.disk_reserve_bytes; reads, deletes and drops still work"
         ))
         .because(Reason::DiskFull)
         .retry_after(RETRY_AFTER))
@@ -264,7 +264,7 @@ impl DiskRoom {
             return Ok(());
         }
         Err(Error::exhausted(format!(
-            "{what} writes about {bytes} bytes, and the disk of {} has room for {} beside the part of storage.disk_reserve_bytes that stays free; free some",
+            "{what} writes about {bytes} bytes, and the disk of {} has room for only {} without using the protected part of storage.disk_reserve_bytes; free disk space",
             self.directory.display(),
             self.room(bytes, given_back)
         ))

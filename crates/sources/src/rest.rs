@@ -61,7 +61,7 @@ impl Rest {
             request = request.header(self.key_header, key).bearer_auth(key);
         }
         let advice = format!(
-            "check the address: the HTTP port of {system:?} is usually {}, and +https behind the scheme turns on TLS",
+            "check the address: the HTTP port of {system:?} is usually {}, and adding +https to the URL's scheme turns on TLS",
             self.port
         );
         let failed =

@@ -92,15 +92,15 @@ enum Command {
     #[command(after_help = export::EXAMPLES)]
     Export(export::Args),
 
-    /// Find rows by words, by a vector, or by both.
+    /// Run a vector, full-text or hybrid search.
     #[command(after_help = search::EXAMPLES)]
     Search(search::Args),
 
-    /// Show the way that a search takes, its time and its recall.
+    /// Show a search's query plan, its time and its expected recall.
     #[command(after_help = explain::EXAMPLES)]
     Explain(explain::Args),
 
-    /// Compare ways to search by your own queries.
+    /// Compare the quality of full-text, vector and hybrid search on your own queries.
     #[command(after_help = eval::EXAMPLES)]
     Eval(eval::Args),
 
@@ -148,7 +148,7 @@ enum Command {
     #[command(after_help = tenants::EXAMPLES)]
     Tenants(tenants::Args),
 
-    /// Give collections second names that can be moved.
+    /// Manage aliases, which are extra names that you can move to another collection.
     #[command(subcommand, alias = "aliases", after_help = alias::EXAMPLES)]
     Alias(alias::Command),
 
@@ -164,7 +164,7 @@ enum Command {
     #[command(after_help = drop::EXAMPLES)]
     Drop(drop::Args),
 
-    /// Show how far back you can go, the drops, and the writes that ended many rows.
+    /// Show how far back you can undo, what was dropped, and large deletes and updates.
     #[command(after_help = history::EXAMPLES)]
     History(history::Args),
 
@@ -172,7 +172,7 @@ enum Command {
     #[command(after_help = changes::EXAMPLES)]
     Changes(changes::Args),
 
-    /// Keep rows in step with a table of Postgres, or with another cluster.
+    /// Replicate a Postgres table (change data capture) or another cluster.
     #[command(after_help = sync::EXAMPLES)]
     Sync(sync::Args),
 
@@ -200,11 +200,11 @@ enum Command {
     #[command(after_help = flush::EXAMPLES)]
     Flush(flush::Args),
 
-    /// Load a far collection into the caches of its nodes.
+    /// Load a collection from object storage (`tier: far`) into the caches of its nodes.
     #[command(after_help = warm::EXAMPLES)]
     Warm(warm::Args),
 
-    /// Check the packs in the store of far collections, or claim it for this cluster.
+    /// Verify the data in object storage, or claim the bucket for this cluster.
     #[command(subcommand, after_help = store::EXAMPLES)]
     Store(store::Command),
 
@@ -220,7 +220,7 @@ enum Command {
     #[command(after_help = slow::EXAMPLES)]
     Slow(slow::Args),
 
-    /// Say what is wrong or slow, what to do, and what that would bring.
+    /// Diagnose faults and slow requests, with advice and its predicted gain.
     #[command(after_help = doctor::EXAMPLES)]
     Doctor(doctor::Args),
 

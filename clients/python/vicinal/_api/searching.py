@@ -73,7 +73,7 @@ async def search(
     all_words, min_words, syntax, typos, prefix: how the words are read. See `Text`.
     text_weight: the weight of the words in that fusion, where the vector has 1.
     rerank: a model that scores the best rows anew, for `text` or the sentence. See `Rerank`.
-    depth: the rows that each search hands up, or with `rerank` those that are scored.
+    depth: the rows that each search passes on, or with `rerank` those that are scored.
     total, facets: count all matches, and count them by columns, `Facet`s or `Ranges`.
     count_groups: let these count the groups of `group_by`, and not rows.
     order_by: order all matches by keys like "-published" and "score". With these four, a search
@@ -173,7 +173,7 @@ async def search_pages(
 ) -> AsyncGenerator[Hits, None]:
     """Yields pages of `k` rows, nearest first, until there are no more.
 
-    A tree of several stages ends with the rows that its inputs hand up, or with `total` with its last
+    A tree of several stages ends with the rows that its inputs return, or with `total` with its last
     match. Its pages are taken by `offset`, like those of `like`, so writes between them can shift rows.
     """
     remote, request = remote_of(self), _request(k, options)

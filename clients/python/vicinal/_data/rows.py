@@ -238,7 +238,7 @@ class Hits(Rows):
 
     @property
     def total(self) -> int | None:
-        """With `total=True` or facets, the rows that the words match and that vectors hand up.
+        """With `total=True` or facets, the rows that the words match and that vectors return.
 
         With `count_groups=True`, the number of their groups.
         """
@@ -246,7 +246,7 @@ class Hits(Rows):
 
     @property
     def total_is_bounded(self) -> bool:
-        """Whether a stage has handed up all that its `depth` allows, so that more might match."""
+        """Whether a stage has reached its `depth`, so that more rows might match."""
         return bool(self._batch["matches"] and self._batch["matches"]["is_bounded"])
 
     @property

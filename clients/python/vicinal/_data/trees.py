@@ -50,7 +50,7 @@ def top_stage(vector: object, text: str | None, options: SearchOptions) -> Stage
         return Rerank(question, stage, model=model, depth=depth)
     if depth is not None:
         if depth == 0:
-            raise InvalidArgument("`depth` cannot be 0; a stage hands up at least one row")
+            raise InvalidArgument("`depth` cannot be 0; a stage must return at least one row")
         stage = copy.copy(stage)
         stage.options = stage.options | {"depth": depth}
     return stage

@@ -117,13 +117,13 @@ impl Registry {
     pub fn grant(&mut self, name: &str, grant: Grant) -> Result<Option<Grant>> {
         if grant.rows.is_some() && grant.right > Right::Write {
             return Err(Error::invalid(format!(
-                "the right `{}` acts on whole collections; a row rule goes with read or write",
+                "the right `{}` applies to whole collections; only a grant of read or write can have a row rule",
                 grant.right
             )));
         }
         if grant.rows.is_some() && grant.has_history {
             return Err(Error::invalid(
-                "`history` does not go with a row rule, since old rows that pass it may have been somebody else's; leave one out",
+                "a grant cannot have both `history` and a row rule, because old row versions that match the rule may have belonged to someone else; remove one of them",
             ));
         }
         let mut role = if self.roles.contains_key(name) {

@@ -51,7 +51,7 @@ pub enum Command {
         printing: Printing,
     },
 
-    /// Change a key's roles, claims, limits or end.
+    /// Change a key's roles, claims, limits or expiry.
     #[command(after_help = UPDATE)]
     Update(KeyArgs),
 

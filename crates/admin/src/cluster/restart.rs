@@ -14,7 +14,7 @@ Examples:
   vicinal cluster restart-check 2 --wait --accept-outage    with collections of `replicas: 1`
 
 The exit code is 0 if every shard keeps a majority without that node, and 1 if not. If the node has
-a shard's only voter and no other is to come, --wait fails at once.";
+a shard's only voter and no further voter is being added, --wait fails at once.";
 
 #[derive(Debug, clap::Args)]
 pub struct RestartArgs {

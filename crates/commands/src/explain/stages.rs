@@ -89,7 +89,7 @@ fn heading(stage: &StagePlan) -> String {
 pub(super) fn verdict(why: &StageVerdict) -> String {
     let score = why.score.map_or_else(String::new, |score| format!("scores {score:.4} and "));
     match why.rank {
-        0 => format!("the row {score}is not handed up: {}", why.reason),
+        0 => format!("the row {score}is dropped: {}", why.reason),
         rank => format!("the row {score}has rank {rank}"),
     }
 }

@@ -17,7 +17,7 @@ pub(super) struct PageArgs {
     #[arg(long, help_heading = PAGE)]
     total: bool,
 
-    /// Count them by a column or a path, by `month(created)`, or by ranges as in `price:10,50`.
+    /// Count the matches by a column or a JSON path, by `month(created)`, or by ranges as in `price:10,50`.
     /// `min_max(price)` gives the least and the greatest value. May be repeated.
     #[arg(long, value_name = "COLUMN[:BOUNDS]", value_parser = facet, help_heading = PAGE)]
     facet: Vec<Facet>,

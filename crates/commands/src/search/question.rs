@@ -165,7 +165,7 @@ struct Alike {
     #[arg(long, value_name = "ID", allow_negative_numbers = true, help_heading = EXAMPLES)]
     unlike: Vec<String>,
 
-    /// Search for the examples' mean, by each row's best score, or by the sum of its scores.
+    /// How the examples are combined: search for their mean, rank by a row's best score with any of them, or by the sum of its scores.
     /// Default: average.
     #[arg(long, value_name = "METHOD", value_parser = one_of::<Likeness>(["average", "best", "sum"].into()), ignore_case = true, requires = "examples", help_heading = EXAMPLES)]
     like_method: Option<AnyCase<Likeness>>,
@@ -190,7 +190,7 @@ struct Order {
     #[arg(long, value_name = "FORMULA", allow_hyphen_values = true, group = "parameterised", help_heading = ORDER)]
     formula: Option<String>,
 
-    /// Prefer rows that differ from those before them: from 0, not at all, to 1. Default: 0.5.
+    /// Diversify the hits by MMR. 0 keeps their order, and 1 considers only how much they differ. Default: 0.5.
     #[arg(long, value_name = "DIVERSITY", num_args = 0..=1, default_missing_value = "0.5", allow_negative_numbers = true, help_heading = ORDER)]
     diverse: Option<f32>,
 

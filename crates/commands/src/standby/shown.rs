@@ -33,7 +33,7 @@ pub(super) fn print(role: &StandbyRole) -> Result<(), Failure> {
     if role.promoted_us > 0 {
         let promoted = time(role.promoted_us);
         output::sentence(format_args!(
-            "This server was promoted at {promoted}. It takes writes, and none of a sync."
+            "This server was promoted at {promoted}. It accepts writes from clients, and refuses those of a sync."
         ))?;
         let losses = losses(role);
         if !losses.is_empty() {

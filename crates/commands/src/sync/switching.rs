@@ -28,7 +28,7 @@ pub struct SwitchArgs {
     #[arg(long, value_name = "URL")]
     from: String,
 
-    /// Give up when the primary has refused writes for so long, and let it take them again.
+    /// The longest time for which writes may be paused. After it, the switch-over fails and the primary accepts writes again.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = flags::seconds)]
     pause: u32,
 

@@ -80,7 +80,7 @@ impl Progress {
             let cursor = URL_SAFE_NO_PAD.decode(fields.next()?).ok().filter(|of| !of.is_empty())?;
             Some(Self { cursor, done })
         };
-        read().ok_or("give the whole word that an interrupted update has printed")
+        read().ok_or("give the complete token that the interrupted update printed")
     }
 
     fn text(&self) -> String {

@@ -146,7 +146,7 @@ impl CollectionHandle {
     fn feed_reading(&self, asked: &Changes, cancel: &Cancel) -> Result<(Reading, Visibility)> {
         if self.engine.history_keep().is_zero() {
             return Err(Error::invalid(
-                "the feed needs the past, and history.keep_s is 0; set it to the longest pause of a reader",
+                "the change feed is off because history.keep_s is 0; set it to the longest time for which a consumer may stop reading",
             )
             .because(Reason::HistoryOff));
         }

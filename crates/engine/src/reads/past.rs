@@ -50,7 +50,7 @@ impl CollectionHandle {
         let whole_micros = self.live()?.entry.copied.whole_micros;
         if micros < whole_micros {
             return Err(Error::invalid(format!(
-                "a sync has copied `{}` to this server, so its past goes back only to {}; for earlier rows, ask the other site or restore a snapshot",
+                "a sync has copied `{}` to this server, so its history goes back only to {}; for earlier rows, ask the other site or restore a snapshot",
                 self.spec.name,
                 time_text(whole_micros)
             ))
@@ -68,7 +68,7 @@ pub(crate) fn time_text(micros: u64) -> String {
 
 pub(crate) fn out_of_reach(earliest_micros: u64) -> Error {
     Error::invalid(format!(
-        "the past goes back only to {}; for earlier rows, restore a snapshot",
+        "the history goes back only to {}; for earlier rows, restore a snapshot",
         time_text(earliest_micros)
     ))
     .reaching_back_to(earliest_micros)

@@ -119,12 +119,12 @@ impl Paging {
         if search.offset > 0 {
             let offset = search.offset;
             return Err(Error::invalid(format!(
-                "offset {offset} of a walk in pages: these follow each other; leave it out"
+                "a search with a cursor cannot have offset {offset}; leave out the offset"
             )));
         }
         if search.group_by.is_some() {
             return Err(Error::invalid(
-                "a walk in pages has no groups; leave out group_by or the cursor",
+                "a search with a cursor cannot have groups; leave out group_by or the cursor",
             ));
         }
         let question = cursor::question(&live.info, column, search, queries);

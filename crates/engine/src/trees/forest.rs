@@ -247,7 +247,7 @@ impl Forest {
         let rows: usize = self.stages.iter().map(of_stage).sum();
         if rows > HITS_MAX {
             return Err(Error::invalid(format!(
-                "the stages hand up {rows} rows together, more than the {HITS_MAX} of one batch; send fewer queries at once"
+                "the depths of all stages add up to {rows} rows, and a batch may have at most {HITS_MAX}; send fewer queries at once"
             )));
         }
         if self.stages.iter().any(|stage| stage.is_top && stage.nearer() != self.nearer()) {

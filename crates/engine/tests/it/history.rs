@@ -15,7 +15,7 @@ use vicinal_engine::{
 use vicinal_storage::{Disk, ManifestStore, SimDisk};
 use vicinal_types::{Cancel, Clock, Metric, Result, TestClock};
 
-const OUT_OF_REACH: &str = "the past goes back only to 2";
+const OUT_OF_REACH: &str = "the history goes back only to 2";
 
 /// The files that contain some bytes.
 pub(crate) fn files_with(disk: &SimDisk, bytes: &[u8]) -> Vec<String> {

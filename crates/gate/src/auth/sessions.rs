@@ -58,7 +58,7 @@ impl Sessions {
                 self.engine.catch_up()?;
             }
             if self.version() == version {
-                tracing::warn!(%error, "the secret for sessions cannot be renewed, so a sign-in counts only on this node");
+                tracing::warn!(%error, "the secret that signs sessions cannot be renewed, so new sessions are valid only on this node");
                 return self.own_key(version, now_us);
             }
         }

@@ -99,7 +99,7 @@ function stages({ stages }) {
     const terms = why?.terms.map(({ name, value }) => badge(`${name} ${value?.toPrecision(3) ?? "null"}`));
     const score = why?.score === undefined || why.score === null ? "" : `, score ${why.score.toPrecision(3)}`;
     const verdict = why && badge(why.rank ? `rank ${count(why.rank)}${score}` : `${why.reason}${score}`, why.rank ? "good" : "warn");
-    return { name, us, note: html`${work}, hands up ${counted(found, "row")} ${verdict} ${terms}` };
+    return { name, us, note: html`${work}, returns ${counted(found, "row")} ${verdict} ${terms}` };
   });
   const detailed = stages.filter(({ words, segments }) => words.length || segments.length);
   return html`<h3>By stage, as shares of the time</h3>${timeBars(items, (us) => percent(us / (sum(stages, (stage) => stage.us) || 1)))}

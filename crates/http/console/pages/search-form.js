@@ -34,7 +34,7 @@ export function SearchForm({ place, described, query, asked, onAsk }) {
     ${indexes.length > 1 && html`<${Choice} label="Text index" options=${[["", "Default"], ...indexes]} ...${bind("index")} />`}
     ${byWords && byVector && html`<${Choice} label="Fuse by" options=${[["", "dbsf"], "rrf", "min_max", "arctan"]} ...${bind("fuse")} />`}
     ${byWords && html`<${Check} label="Need all words" ...${tick("all")} /><${Check} label=${'Read "phrases", +must, -not and prefix*'} ...${tick("syntax")} />
-      <${Check} label="The last word is begun" ...${tick("prefix")} />`}
+      <${Check} label="Match the last word as a prefix" ...${tick("prefix")} />`}
     <${Field} label="Formula" wide class="mono" placeholder="such as score * ln(2 + likes)" ...${bind("formula")} />
     ${described.spec.vectors.length > 0 && html`<${Field} label="Diversity" type="number" min="0" max="1" step="any" placeholder="0" ...${bind("diverse")} />`}
     <${Check} label="Hits alone, without counts" ...${tick("bare")} />

@@ -62,11 +62,11 @@ impl Serialize for Results<'_> {
 struct Hits<'a> {
     /// Nearest first.
     hits: Vec<Hit<'a>>,
-    /// With `total` or `facets`: all rows that the text finds, and those that a vector hands up. With
+    /// With `total` or `facets`: all rows that the text finds, and the nearest `depth` rows of a vector. With
     /// `count_groups`, their groups.
     #[serde(skip_serializing_if = "Option::is_none")]
     total: Option<u64>,
-    /// With `total`: whether a stage has handed up as many rows as its `depth` allows.
+    /// With `total`: whether a stage reached its `depth`, so that more rows might match.
     #[serde(skip_serializing_if = "Option::is_none")]
     total_is_bounded: Option<bool>,
     /// One for each of the request's.
@@ -107,7 +107,7 @@ struct FacetValue<'a> {
 
 #[derive(Serialize, JsonSchema)]
 struct Summary {
-    /// Which way the scores point.
+    /// Whether a higher or a lower score means a closer match.
     #[schemars(extend("enum" = ["higher", "lower"]))]
     nearer: &'static str,
     /// The type of `id` and of each column.

@@ -390,7 +390,7 @@ async fn single(
     let has_text = text.is_some();
     if query.is_some() == (has_vector || has_text) || kinds.iter().filter(|is| **is).count() > 1 {
         return Err(Error::invalid(
-            "search for `vector`, `id`, `about`, `like` or `text`, for `text` with one of the others, or for `query` alone",
+            "give one of `vector`, `id`, `about`, `like`, `text` or `query`; `text` may also be combined with one of the first four",
         ));
     }
     if !near.has_examples() && (like_method.is_some() || skip_missing) {

@@ -16,7 +16,7 @@ use vicinal_types::{Result, Schema};
 pub(super) struct TenantPage {
     /// The tenants of a page. Default: 1,000.
     limit: u32,
-    /// The page begins behind this key: the `next` of the page before.
+    /// The page begins after this key. Give the `next` of the previous page.
     #[schemars(with = "Option<Id>")]
     after: Option<Raw>,
 }

@@ -40,7 +40,7 @@ pub(super) fn restore_names(
         };
         if let Some(renamed) = relation.columns.iter_mut().find(is_renamed) {
             job.say_once(&format!(
-                "column `{name}` is now called `{}`, and still gives `{column}`",
+                "column `{name}` was renamed to `{}`, and is still copied to `{column}`",
                 renamed.name
             ));
             renamed.field.name.clone_from(name);

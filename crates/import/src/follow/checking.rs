@@ -77,7 +77,7 @@ fn name_uncompared(job: &Job, target: &Target, Fitted { reads, layout, .. }: &Fi
     let (embedded, others) =
         own.partition(|own| target.embedded.iter().any(|embedded| embedded.column == *own));
     name("the collection's columns that the table does not give", others);
-    name("the numbers that a model has made, but only that each text has them", embedded);
+    name("the values of embeddings (it is only checked that each text has one)", embedded);
     name(
         "the table's rows that fail --where",
         Vec::from_iter(job.args.part.row_condition.as_deref()),

@@ -36,7 +36,7 @@ pub struct TableArgs {
     #[arg(long, requires = "table", conflicts_with = "skip_bad")]
     stop_at_bad: bool,
 
-    /// Keep such rows out of the collection.
+    /// Leave out every row that has a value that cannot be written.
     #[arg(long, requires = "table")]
     pub(super) skip_bad: bool,
 

@@ -83,7 +83,7 @@ impl Owner {
         lock: Option<&Replication>,
     ) -> Result<Self, End> {
         let Some(sync) = target.sync.as_ref().filter(|sync| sync.is_supported) else {
-            job.say_once("the state lies only in a file, and a former sync's late write is not refused; the collection keeps both from feature level 18 on, for a key without a row rule");
+            job.say_once("the sync's state is stored only in a file, and the server cannot refuse a late write of an earlier sync; to store it with the collection, use feature level 18 and an API key without a row rule");
             return Ok(Self { client: client.clone(), report: None });
         };
         let mut report = ReportTableSyncRequest::default();

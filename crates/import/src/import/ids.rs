@@ -77,7 +77,7 @@ pub(super) async fn choose(
         } else if let Some(existing) = existing
             && existing.has_other_ids(source, &ids, options.mode).await?
         {
-            "the rows of the collection seem to have others"
+            "the collection's existing rows seem to have ids from another source"
         } else {
             notes.push(format!("ids are taken from column `{name}`; --id takes them from another"));
             return Ok(ChosenIds { ids, repeats, notes });

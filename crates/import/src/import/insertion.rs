@@ -141,7 +141,7 @@ impl Insertion {
             inserted => format!("; {inserted} of its rows were added before this was found"),
         };
         Failure::new(format!(
-            "{place} is another than row {id} of collection `{name}`: without a column of ids, each command numbers its rows anew; number them behind the others with --append, name their ids (--id COLUMN, or --columns FILE), or replace rows with --upsert{inserted}"
+            "{place} differs from the stored row {id} of collection `{name}`: the file has no id column, so its row numbers are used as ids, and these are taken; add the rows after the existing ones with --append, give them ids (--id COLUMN, or --columns FILE), or replace the stored rows with --upsert{inserted}"
         ))
     }
 }

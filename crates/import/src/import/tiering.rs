@@ -11,7 +11,7 @@ pub(crate) struct TierArgs {
     #[arg(long, value_name = "TIER")]
     pub(crate) tier: Option<Tier>,
 
-    /// Keep each shard of a new far collection near until its vectors have this size.
+    /// With --tier far: keep each shard of a new collection on the local disk until its vectors reach this size.
     #[arg(long, value_name = "BYTES")]
     pub(crate) far_above_bytes: Option<u64>,
 

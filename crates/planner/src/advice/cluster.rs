@@ -50,7 +50,7 @@ fn clock(of: &MemberSigns) -> Option<Finding> {
         priority: Priority::Felt,
         subject: format!("node {}", of.node),
         sign: format!(
-            "Its clock is {} away from that of the node that looks.",
+            "Its clock differs by {} from that of the node that ran this check.",
             time(of.clock_nanos as f64)
         ),
         figures: vec![("apart_us", of.clock_nanos as f64 / 1e3)],

@@ -113,7 +113,7 @@ fn disk(evidence: &Evidence) -> Option<Finding> {
         };
     }
     let (advice, command) = if is_own {
-        let advice = "Enlarge the disk, drop what is not needed, or make a large collection far.";
+        let advice = "Enlarge the disk, drop what is not needed, or move a large collection to object storage with `tier: far`.";
         (advice, "vicinal stats".to_owned())
     } else {
         let advice = "Other files fill the disk, or it is too small. Make room, or give the data a disk of its own.";
@@ -272,7 +272,7 @@ fn overdue(evidence: &Evidence) -> Option<Finding> {
     let (rpc, late) = all.last().filter(|(_, late)| late.as_secs() >= OVERDUE_S)?;
     let (count, seconds) = (all.len(), late.as_secs());
     let sign = format!(
-        "Requests that go on behind their deadlines: {count}. One of {rpc} has for {seconds} s."
+        "Requests still running after their deadlines: {count}. A {rpc} request is {seconds} s overdue."
     );
     let cause = "A write or a change cannot be taken back once it is in the log. It waits for the disk, or for a long write before it.";
     let advice = "Look at the phases of these requests. If one is a read, report it as a bug.";
@@ -473,8 +473,8 @@ fn digests(evidence: &Evidence) -> Option<Finding> {
 fn history(evidence: &Evidence) -> Option<Finding> {
     let seconds = evidence.node.short_history?.as_secs();
     let sign =
-        format!("A shard's past goes back {seconds} s, which is less than `history.keep_s`.");
-    let cause = "The past has given way to writes or reached a limit, or a file of it was damaged.";
+        format!("A shard's history covers only the last {seconds} s, which is less than `history.keep_s`.");
+    let cause = "History was deleted to make room for writes or because it reached a limit, or one of its files was damaged.";
     let advice = "Make room on the disk, raise `history.bytes`, or lower `history.keep_s`.";
     Some(Finding {
         figures: vec![("kept_s", seconds as f64)],
@@ -485,7 +485,7 @@ fn history(evidence: &Evidence) -> Option<Finding> {
 fn history_room(evidence: &Evidence) -> Option<Finding> {
     let bytes = evidence.node.history_room?;
     let sign =
-        format!("Only {bytes} bytes of past are kept, so a larger delete or drop may be final.");
+        format!("There is room for only {bytes} bytes of history, so a larger delete or drop may be impossible to undo.");
     let cause = "Less than four times `storage.disk_reserve_bytes` is free.";
     let advice = "Make room on the disk, or lower that reserve.";
     Some(Finding {
@@ -496,7 +496,7 @@ fn history_room(evidence: &Evidence) -> Option<Finding> {
 
 fn damage(evidence: &Evidence) -> impl Iterator<Item = Finding> {
     let missing = evidence.node.missing_rows.iter().map(|(shard, cause)| {
-        let sign = "A segment is damaged, so writes and whole reads are refused.";
+        let sign = "A segment is damaged, so writes are refused, and so are reads without `partial_ok`.";
         let advice = "Restore its files or a snapshot, or stop the server and give its rows up.";
         let command = format!("vicinal verify --data-dir {}", shell_word(&evidence.node.directory));
         (shard, plain("missing_rows", Priority::Now, [sign, cause, advice, &command]))

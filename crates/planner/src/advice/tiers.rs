@@ -57,12 +57,12 @@ fn caches(evidence: &Evidence, searched: &Searched<'_>) -> Option<Finding> {
     Some(Finding {
         rule: "small_cache",
         cause: format!(
-            "{} holds {} of the {} that are far.",
+            "The {} cache can hold {} of the {} in object storage.",
             level.to_uppercase(),
             size(capacity),
             size(far)
         ),
-        advice: format!("Set `{setting}: {wanted}`, which holds all of it. Less gains less."),
+        advice: format!("Set `{setting}: {wanted}`, which is enough for all of it. A smaller increase helps less."),
         command: serve_with(&setting, wanted),
         gain: searched.saving(saved as f64),
         ..cold

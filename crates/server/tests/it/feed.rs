@@ -121,7 +121,7 @@ async fn wrong_requests_are_refused_and_a_wait_holds_up_no_stop() {
         (ChangesRequest { columns: vec!["x".into()], ..after(&cursor) }, "no column `x`"),
         (
             ChangesRequest { filter: filter("has_any_word(word, 'a')"), ..after(&cursor) },
-            "cannot test words",
+            "cannot use full-text functions",
         ),
     ] {
         refused(ask(&server, request).await, Code::InvalidArgument, expected);

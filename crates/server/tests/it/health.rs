@@ -143,7 +143,7 @@ async fn health_is_answered_while_the_threads_that_read_requests_are_busy() {
     use std::io::{Read as _, Write as _};
     let server = TestServer::start().await;
     // These calls block the only thread of the server's runtime.
-    for path in ["/healthz", "/readyz"] {
+    for path in ["/healthz", "/readyz", "/readyz?writes"] {
         let mut stream = std::net::TcpStream::connect(server.running.http_addr()).expect("a port");
         stream.set_read_timeout(Some(std::time::Duration::from_secs(30))).expect("a socket");
         let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");

@@ -20,16 +20,16 @@ const NEEDS: &str = ", release AS (SELECT current_setting('server_version_num'):
     ]) FROM release, pg_roles WHERE rolname = current_user
     UNION ALL
     SELECT format(unnest(ARRAY[
-    CASE WHEN relpersistence <> 'p' THEN 'A table that is in the log: ALTER TABLE %s SET LOGGED;' END, CASE
+    CASE WHEN relpersistence <> 'p' THEN 'A logged table: ALTER TABLE %s SET LOGGED;' END, CASE
         WHEN relkind NOT IN ('r', 'p') THEN 'A table, which %s is not.'
         WHEN c.oid <> $1 AND NOT relispartition THEN 'Partitions instead of inheritance, or else a sync for %s alone.'
         WHEN relkind = 'p' THEN NULL
         WHEN major < 18 AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey) AND attgenerated <> '')
         THEN 'PostgreSQL 18, since the primary key of %s is generated.'
-        WHEN NOT indimmediate AND relreplident <> 'f' THEN 'Its deferrable key in the log: ALTER TABLE %s REPLICA IDENTITY FULL;'
+        WHEN NOT indimmediate AND relreplident <> 'f' THEN 'A full replica identity, because the primary key is deferrable: ALTER TABLE %s REPLICA IDENTITY FULL;'
         WHEN relreplident = 'n' OR relreplident = 'i' AND NOT indisreplident
             OR relreplident = 'f' AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v')
-        THEN 'The primary key in the log: ALTER TABLE %s REPLICA IDENTITY DEFAULT;'
+        THEN 'The primary key as the replica identity: ALTER TABLE %s REPLICA IDENTITY DEFAULT;'
     END]), format('%s.%I', relnamespace::regnamespace, relname))
     FROM release, tree JOIN pg_class c USING (oid) LEFT JOIN pg_index ON indrelid = c.oid AND indisprimary";
 

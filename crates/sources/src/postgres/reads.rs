@@ -266,7 +266,7 @@ impl Reads {
             if !self.can_test_some_row()? {
                 let reason = both.unreadable.pop().map_or(error.message, |row| row.reason);
                 return Err(Error::new(format!(
-                    "{reason}; it fails at all rows that were tried, so mend it or them"
+                    "{reason}; the condition fails for every row that was tried, so correct --where or those rows"
                 ))
                 .mendable());
             }

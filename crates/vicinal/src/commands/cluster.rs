@@ -27,14 +27,14 @@ pub(crate) enum Command {
     #[command(after_help = founding::SECRET_EXAMPLES)]
     Secret,
 
-    /// Found the cluster of nodes that wait with a secret file, and save its first admin key.
+    /// Create a cluster from nodes that were started with a secret file, and save its first admin key.
     #[command(after_help = founding::INIT_EXAMPLES)]
     Init(founding::InitArgs),
 
     #[command(flatten)]
     Placement(Placement),
 
-    /// Let stopped nodes go on after a majority is lost for good.
+    /// Rebuild a cluster from its stopped survivors, after a majority is lost for good.
     #[command(after_help = recover::EXAMPLES)]
     Recover(recover::RecoverArgs),
 

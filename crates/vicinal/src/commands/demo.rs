@@ -62,7 +62,7 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with_all = ["keep", "data"])]
     cluster: bool,
 
-    /// Keep the vectors in a store, and show one search from there, from L2 and from L1.
+    /// Keep the vectors on object storage, and run one search from there, from the disk cache and from the memory cache.
     #[arg(long, conflicts_with_all = ["cluster", "keep"])]
     tier: bool,
 

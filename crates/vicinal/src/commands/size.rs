@@ -21,7 +21,7 @@ Examples:
   vicinal size --rows 10M --sample part-0.parquet --metric cosine --json
 
 It needs no server, and measures this machine for about a second. The figures are for one node with
-default settings, ten neighbours and recall 0.95. Scalar columns come on top. Times depend on the
+default settings, ten neighbours and recall 0.95. Scalar columns are not included. Times depend on the
 vectors, so they are rough, and better with a sample.";
 
 /// No product of sizes overflows up to here.
@@ -152,7 +152,7 @@ fn print(lines: &[Line]) -> Result<(), Failure> {
     row("build, s", &|of| output::count(of.sizing.build_s));
     row("searches/s", &|of| output::count(of.sizing.searches_per_s));
     grid.print()?;
-    output::line("Memory includes the rows as far as they fit. The far tier's caches come on top.")
+    output::line("`memory` includes as many rows as fit. For the tier `far`, add the size of its caches.")
 }
 
 /// The kind of an index, and its codes.

@@ -153,7 +153,7 @@ inputs:
         words["words"].as_array().unwrap().iter().any(|of| of["word"] == "dog" && of["df"] == 2)
     );
     desk.shows("explain -c c --query t.yaml", "\n     bm25");
-    desk.shows("explain -c c --text dog --why 3", "is not handed up");
+    desk.shows("explain -c c --text dog --why 3", "is dropped");
     desk.shows("explain -c c --id 1 --why 3", "has rank 3");
     for (tree, reason) in [
         ("{ text: a, id: 1 }", "exactly one of"),

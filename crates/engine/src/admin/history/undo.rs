@@ -92,7 +92,7 @@ impl UndoOutcome {
         plans.iter().for_each(|plan| sum.add(&plan.counts));
         match sum.erased_micros.filter(|_| sum.changed() + sum.skipped == 0) {
             Some(micros) => Err(Error::invalid(format!(
-                "rows were erased since, and their past goes back only to {}",
+                "rows were erased since, and their history goes back only to {}",
                 time_text(micros)
             ))
             .reaching_back_to(micros)),
@@ -141,7 +141,7 @@ impl CollectionHandle {
         let filter = self.compile(&*self.live()?, undo.filter.as_ref(), cancel)?;
         if filter.is_some_and(|filter| filter.tests_words()) {
             return Err(Error::invalid(
-                "the filter of an undo cannot test words, since the past has no index",
+                "the filter of an undo cannot use full-text functions such as has_words, because the history has no text index",
             ));
         }
         let (leases, plans) = self.across_splits(|shards| {

@@ -110,6 +110,6 @@ pub(super) fn erased_since(micros: u64, cause: &str) -> Error {
 fn refusal(shard: &Shard, cause: &str) -> Error {
     let earliest = shard.files().past_figures().feed_earliest_micros;
     let reach = if earliest == 0 { "its first write".to_owned() } else { time_text(earliest) };
-    Error::invalid(format!("{cause}, and the collection's past goes back to {reach}; export the rows, and go on from the export's cursor"))
+    Error::invalid(format!("{cause}, and the collection's history goes back to {reach}; export the rows, and go on from the export's cursor"))
         .reaching_back_to(earliest)
 }

@@ -77,7 +77,7 @@ impl Visibility {
         let mut written = compile(filter)?;
         if written.as_ref().is_some_and(CompiledFilter::tests_words) {
             return Err(Error::invalid(
-                "the filter and the row rule of a feed cannot test words, since the past has no index",
+                "the filter and the row rule of a change feed cannot use full-text functions such as has_words, because the history has no text index",
             ));
         }
         let held = match asked.versions {

@@ -95,7 +95,7 @@ impl Diverse {
         let max = DIVERSE_ROWS_MAX.min(ROUND_VECTOR_BYTES_MAX / kind.row_bytes());
         if rows > max {
             return Err(Error::invalid(format!(
-                "diversity by `{}` chooses among at most {max} rows, and its input hands up {rows}; lower k or that depth",
+                "diversity by `{}` chooses among at most {max} rows, and its input returns {rows}; lower k or that depth",
                 column.name
             )));
         }

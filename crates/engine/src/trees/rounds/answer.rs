@@ -192,7 +192,7 @@ impl Rounds {
             (None, ..) => "there is no such row",
             _ if self.is_example(at, id) => "it is an example",
             (Some(false), ..) => "it does not pass the filter",
-            _ if !is_handed => "no input has handed it up",
+            _ if !is_handed => "no input stage has returned it",
             _ if state.queries.as_ref().is_some_and(|queries| queries.positive.is_empty()) => {
                 "the positive examples are all missing"
             }

@@ -173,7 +173,7 @@ fn wrong_pages_and_cursors_are_refused() {
     refused(Search { cursor: Some(vec![3, 1]), ..asked }, "not one that a search returned");
     refused(Search { offset: 1, ..first.clone() }, "offset 1 of a walk in pages");
     let group_by = Some(GroupHits { column: "shuffled".into(), size: 1 });
-    refused(Search { group_by, ..first.clone() }, "has no groups");
+    refused(Search { group_by, ..first.clone() }, "cannot have groups");
     let two = VectorInput::Floats(vec![0.5; 2 * DIM]);
     refused(Search { queries: two, ..first }, "has one query");
     engine.close();

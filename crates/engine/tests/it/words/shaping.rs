@@ -200,7 +200,7 @@ fn an_explanation_has_the_terms_of_a_score() {
     assert_eq!(told, Verdict { score: Some(score), rank: Ok(2), terms });
     let far = found(&three, &best(near([59.0, 59.0]), 1))[0].0;
     let told = why(&three, best(top.clone(), 3), far);
-    assert_eq!((told.score, told.rank), (None, Err("no input has handed it up".into())));
+    assert_eq!((told.score, told.rank), (None, Err("no input stage has returned it".into())));
     let hidden = *rig.docs.iter().find(|(_, doc)| doc.tenant == 2).unwrap().0;
     assert_eq!(why(&three, best(top.clone(), 3), hidden), why(&three, best(top, 3), -1));
 

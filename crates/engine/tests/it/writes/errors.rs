@@ -123,7 +123,7 @@ fn a_full_disk_refuses_writes_and_serves_reads() {
     };
     let engine = vicinal_engine::Engine::open(options).expect("an empty disk");
     let error = engine.create_collection("", spec(Metric::L2), None).expect_err("no space");
-    check(&error, ErrorKind::Exhausted, "writes need 1000000; free some");
+    check(&error, ErrorKind::Exhausted, "writes need 1000000; free disk space");
     assert!(engine.list_collections("").expect("reads go on").is_empty());
     engine.close();
 }

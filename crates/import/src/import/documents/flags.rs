@@ -29,7 +29,7 @@ const OF_ROWS: [&str; 16] = [
 
 #[derive(Debug, clap::Args)]
 pub(in crate::import) struct DocumentArgs {
-    /// Take the Markdown, text, HTML, PDF and Word files, also if there are others.
+    /// Import the Markdown, text, HTML, PDF and Word files as documents, even if the files could be read as rows.
     #[arg(long, conflicts_with_all = OF_ROWS, help_heading = DOCUMENTS)]
     documents: bool,
 

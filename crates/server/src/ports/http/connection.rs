@@ -233,7 +233,7 @@ impl Conversation<'_> {
         let is_rest = RestDoor::serves(request.uri().path());
         if !is_rest && self.seat.lock().is_guest {
             return refusal(&Error::invalid(
-                "this is the gRPC port; call that of http.address, by default 7879",
+                "this is the gRPC port; send HTTP requests to the port of http.address, by default 7879",
             ));
         }
         let is_api = is_rest || HttpDoor::serves(request.uri().path());

@@ -168,7 +168,7 @@ async fn every_version_comes_to_a_manager_and_under_a_grant_with_history() {
     it.grant("app", on(Right::Read, "docs")).await;
     assert!(!sees(&app).await);
     let ruled = Grant { rows: Some("year = 1".into()), ..on(Right::Read, "docs") };
-    fails(grant(ruled).await, Code::InvalidArgument, "does not go with a row rule");
+    fails(grant(ruled).await, Code::InvalidArgument, "cannot have both `history` and a row rule");
 }
 
 #[tokio::test]

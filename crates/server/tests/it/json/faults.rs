@@ -50,7 +50,7 @@ const WRONG: &[(&str, &str, &str)] = &[
     ("scroll", r#"{"cursor": "?"}"#, "cursor"),
     ("scroll", r#"{"limit": -1}"#, "limit: "),
     ("aggregate", r#"{"figures": ["mean(year)"]}"#, "avg(price)"),
-    ("search", "{}", "search for `vector`"),
+    ("search", "{}", "give one of `vector`"),
     ("search", r#"{"vector": [1, 2, 3, 4], "k": "3"}"#, "k: expected an integer"),
     ("search", r#"{"vector": [1, 2, 3, 4], "exact": true, "effort": 9}"#, "only one of"),
     ("search", r#"{"vector": [1, 2, 3, 4], "fuse": "rrf"}"#, "need both"),

@@ -64,7 +64,7 @@ fn a_slip_on_a_disk_with_little_room_is_warned_of_first() {
         "update -c docs --filter n<200 --set n=1",
         "tenants -c docs --drop t2 -y",
     ] {
-        let said = desk.says(slip, &["may be final", "if the past has room for it"]);
+        let said = desk.says(slip, &["may be final", "if the history has room for it"]);
         assert!(said.starts_with("warning"), "{said}");
     }
     let unconfirmed = desk.server.command(&["drop", "-c", "docs"]).output().expect("it starts");
