@@ -100,7 +100,7 @@ def test_an_agent_stores_and_finds_by_meaning(own: vicinal.LocalDatabase) -> Non
 
 
 def test_a_wrong_model_is_named(tmp_path: Path) -> None:
-    with pytest.raises(vicinal.Unavailable, match=r"cannot run: it has no tokenizer\.json"):
+    with pytest.raises(vicinal.Unavailable, match=r"cannot run: .* has no tokenizer\.json"):
         vicinal.local(models={"mini": tmp_path})
     with pytest.raises(vicinal.InvalidArgument, match="cannot name a model"):
         vicinal.local(models={"Mini": NAME})

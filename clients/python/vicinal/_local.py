@@ -9,7 +9,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Mapping
-from typing import BinaryIO, Self, Unpack
+from typing import BinaryIO, Self, Unpack, cast
 
 from ._blocking import Database
 from ._build import IS_PORTABLE
@@ -210,6 +210,8 @@ def local(
     The other options are those of `connect`.
     """
     connection, chosen = resolve(None, options, {}), {**_SETTINGS, **(settings or {})}
+    if not isinstance(cast(object, models), Mapping | None):
+        raise InvalidArgument('`models` gives each a name, like {"mini": "Xenova/all-MiniLM-L6-v2"}')
     for name, source in (models or {}).items():
         if not re.fullmatch(r"[a-z][a-z0-9]*([_-][a-z0-9]+)*", name):
             raise InvalidArgument(f"`{name}` cannot name a model here; write it like `mini_2`")

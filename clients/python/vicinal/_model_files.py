@@ -65,7 +65,8 @@ class ModelFiles:
         is_remote = isinstance(name, str) and not folder.is_dir()
         if not folder.is_dir() and not (is_remote and re.fullmatch(_HUB_NAME, self.name)):
             raise NotFound(
-                f"`{self.name}` is no folder, and no name on the hub like `Xenova/all-MiniLM-L6-v2`"
+                f"`{self.name}` is no folder, and no name on the hub like `Xenova/all-MiniLM-L6-v2`; "
+                "for a model of the server, give `vicinal.ServerModel(NAME)`"
             )
         graphs = (file,) if file else _GRAPHS
         for graph in graphs:

@@ -39,7 +39,7 @@ pub struct Args {
     #[arg(long, value_name = "NAME", requires_all = ["column", "from"])]
     model: Option<String>,
 
-    /// With --model: the column of the texts.
+    /// With --model: the column of the texts, or several with commas.
     #[arg(long, value_name = "COLUMN", requires = "model")]
     from: Option<String>,
 
@@ -131,17 +131,21 @@ async fn prepare(collection: &Collection, args: &Args) -> Result<String, Failure
     };
     let is_there = vectors.iter().any(|of| of.name == *column);
     match (embedding(&embeddings, column), args.model.as_ref().zip(args.from.as_ref())) {
-        (Some(has), Some((model, from))) if (&has.model, &has.from) != (model, from) => {
+        (Some(has), Some((model, from))) if has.model != *model || sources_of(has) != *from => {
             return Err(Failure::new(format!(
                 "column `{column}` is embedded from `{}` by model `{}`; leave out --model, or name a new column",
-                has.from, has.model
+                sources_of(has),
+                has.model
             )));
         }
         (Some(_), _) => {}
         (None, Some((model, from))) if !is_there => {
             let (element, metric) =
                 (args.element.unwrap_or(ElementType::F32), args.metric.unwrap_or(Metric::Cosine));
-            let new = VectorSpec::embedded(column, EmbedSpec::new(model, from), element, metric);
+            let mut sources = from.split(',');
+            let first = EmbedSpec::new(model, sources.next().unwrap_or_default());
+            let embed = sources.fold(first, EmbedSpec::also_from);
+            let new = VectorSpec::embedded(column, embed, element, metric);
             collection.add_vector_column(new.nullable()).await?;
             output::note(format_args!("column `{column}` is added to collection `{name}`"));
         }
@@ -157,6 +161,11 @@ async fn prepare(collection: &Collection, args: &Args) -> Result<String, Failure
         }
     }
     Ok(column.clone())
+}
+
+/// The columns that a model reads, as `--from` names them.
+fn sources_of(embed: &proto::Embedding) -> String {
+    embed.also_from.iter().fold(embed.from.clone(), |names, name| format!("{names},{name}"))
 }
 
 /// Walks once over the rows without a vector.

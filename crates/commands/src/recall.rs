@@ -30,7 +30,10 @@ mod tests {
             let recall = ExpectedRecall { mean: 0.97, at_least: 0.95, grounds, queries: 256 };
             assert!(told(&recall).ends_with(expected), "{}", told(&recall));
         };
-        check(RecallGrounds::Rows, "at least 0.950, estimated with 256 stored rows as test queries");
+        check(
+            RecallGrounds::Rows,
+            "at least 0.950, estimated with 256 stored rows as test queries",
+        );
         check(RecallGrounds::Queries, "estimated from 256 real queries");
         check(RecallGrounds::Codes, "by the errors of codes");
         check(RecallGrounds::Nothing, "about 0.97, not measured on searches like this one");

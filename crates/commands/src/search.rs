@@ -227,7 +227,9 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             output::note("from the result cache");
         }
         if found.hits.ended_by_depth && !found.hits.rows.is_empty() {
-            output::note("there are fewer hits than k because a stage reached its --depth; raise --depth for more");
+            output::note(
+                "there are fewer hits than k because a stage reached its --depth; raise --depth for more",
+            );
         }
         let (missing_rows, matches) = (found.missing_rows.clone(), found.hits.matches.clone());
         if args.json {

@@ -187,7 +187,9 @@ async fn demote(flags: &Flags, asks: bool) -> Result<(), Failure> {
         } else {
             ""
         };
-        output::note(format_args!("start `vicinal sync --standby` with this server as --address{back}"));
+        output::note(format_args!(
+            "start `vicinal sync --standby` with this server as --address{back}"
+        ));
     } else {
         output::line(format_args!("it already is a standby of {}", role.source))?;
     }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 pub enum HubError {
     /// The hub has no such model, revision or file, or does not show it to this caller.
     #[error(
-        "the hub answers {status} for {what}; check the name, and set HF_TOKEN for a private or gated model"
+        "the hub answers {status} for {what}; check the name and its revision, and set HF_TOKEN for a private or gated model"
     )]
     Missing {
         /// The file and its model.
@@ -22,6 +22,14 @@ pub enum HubError {
         what: String,
         /// What has happened.
         cause: String,
+    },
+    /// A file of the cache has changed, and cannot be downloaded again.
+    #[error("{} is damaged; copy it again, or let the server download it ({cause})", path.display())]
+    Damaged {
+        /// The blob.
+        path: PathBuf,
+        /// Why the download has failed.
+        cause: Box<HubError>,
     },
     /// The cache cannot be read or written.
     #[error("{}: {source}; HF_HOME names another folder for the hub's cache", path.display())]

@@ -6,7 +6,8 @@
 //! `HF_HUB_CACHE`, `HF_TOKEN` nor `HF_HUB_OFFLINE`.
 //!
 //! # Invariants
-//! * What the cache has, or is known to lack, is never asked for again.
+//! * A file of the cache is checked against its hash whenever it is named, and replaced if it is damaged.
+//! * What the cache has whole, or is known to lack, is never asked for again.
 //! * A file appears in a snapshot only when it is whole, and has the hash that the hub named.
 //! * The token goes only to the hub's own host.
 

@@ -1,6 +1,6 @@
 //! The requests for one file.
 
-use crate::cache::is_commit;
+use crate::cache::{is_commit, is_hash};
 use crate::error::HubError;
 use crate::variables::Variables;
 use reqwest::header::{ACCEPT_ENCODING, RANGE};
@@ -82,8 +82,7 @@ impl Remote {
         let commit = header(&["x-repo-commit"]).filter(|commit| is_commit(commit));
         let hash = header(&["x-linked-etag", "etag"])
             .map(|tag| tag.trim_start_matches("W/").trim_matches('"'))
-            .filter(|tag| [40, 64].contains(&tag.len()))
-            .filter(|tag| tag.bytes().all(|letter| letter.is_ascii_hexdigit()));
+            .filter(|tag| is_hash(tag));
         let bytes = header(&["x-linked-size", "content-length"]).and_then(|it| it.parse().ok());
         Ok(Head {
             commit: commit.ok_or_else(|| lacking("commit"))?.to_owned(),

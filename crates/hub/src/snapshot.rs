@@ -1,6 +1,6 @@
 //! The files of a model at one commit.
 
-use crate::cache::{Cache, folder_name, is_commit};
+use crate::cache::{Cache, damaged_blob, folder_name, is_commit};
 use crate::error::HubError;
 use crate::remote::{Place, Remote};
 use crate::transfer::Transfer;
@@ -48,6 +48,7 @@ impl Hub {
     ) -> Result<Snapshot<'_>, HubError> {
         assert!(is_repository(repository) && is_plain_path(revision), "the caller checks them");
         let cache = Cache::new(&self.variables.cache, repository);
+        cache.check_readable()?;
         let place = Place { repository, revision, name: needed };
         let named = is_commit(revision).then(|| revision.to_lowercase());
         let commit = match named.or_else(|| cache.commit_of(&pin_of(revision))) {
@@ -91,21 +92,34 @@ impl Snapshot<'_> {
         assert!(is_plain_path(name), "the caller checks it");
         let path = self.cache.file(&self.commit, name);
         if path.is_file() {
+            if let Some(blob) = damaged_blob(&path)? {
+                tracing::warn!("{} is damaged, and is downloaded again", blob.display());
+                let damaged = |cause| HubError::Damaged { path: blob, cause: Box::new(cause) };
+                self.download(name).await.map_err(damaged)?;
+            }
             return Ok(Some(path));
         } else if self.cache.lacks(&self.commit, name) || self.hub.variables.is_offline {
             return Ok(None);
         }
+        match self.download(name).await {
+            Err(HubError::Missing { status: 404, .. }) => {
+                unless_read_only(self.cache.note_lack(&self.commit, name)).map(|()| None)
+            }
+            downloaded => downloaded.map(|()| Some(path)),
+        }
+    }
+
+    async fn download(&self, name: &str) -> Result<(), HubError> {
         let place = Place { repository: &self.repository, revision: &self.commit, name };
         let remote = self.hub.remote(place)?;
-        let head = match remote.head(place).await {
-            Err(HubError::Missing { status: 404, .. }) => {
-                return unless_read_only(self.cache.note_lack(&self.commit, name)).map(|()| None);
-            }
-            head => head?,
-        };
-        Transfer { remote, place, head: &head }.run(&self.cache).await?;
-        self.cache.link(&self.commit, name, &head.hash)?;
-        Ok(Some(path))
+        let head = remote.head(place).await?;
+        let transferred = Transfer { remote, place, head: &head }.run(&self.cache).await;
+        // The hub has the file, so this refusal must not be noted as its lack.
+        if let Err(HubError::Missing { status, .. }) = transferred {
+            return Err(place.unreached(format!("its download gets {status}")));
+        }
+        transferred?;
+        self.cache.link(&self.commit, name, &head.hash)
     }
 
     /// Another model that this one names, if the hub has it with the file `needed`.

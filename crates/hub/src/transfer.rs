@@ -2,13 +2,12 @@
 
 #![expect(clippy::disallowed_methods, reason = "the cache is no data directory")]
 
-use crate::cache::{Cache, make_parent};
+use crate::cache::{Cache, has_hash, make_parent};
 use crate::error::HubError;
 use crate::remote::{Head, Place, Remote, cause};
 use reqwest::StatusCode;
-use ring::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA256};
 use std::fs::{self, File, TryLockError};
-use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -27,22 +26,22 @@ pub(crate) struct Transfer<'a> {
 }
 
 impl Transfer<'_> {
-    /// Makes sure that the cache has the blob.
+    /// Makes sure that the cache has the blob. A damaged one is replaced.
     pub(crate) async fn run(&self, cache: &Cache) -> Result<(), HubError> {
         let blob = cache.blob(&self.head.hash);
         let lock = cache.lock_file(&self.head.hash)?;
         self.wait_for(&lock).await.map_err(HubError::at(&blob))?;
-        if blob.exists() {
+        if blob.exists() && has_hash(&blob, &self.head.hash)? {
             return Ok(());
         }
         let part = blob.with_extension("incomplete");
         make_parent(&part)?;
         self.fill(&part).await?;
-        if !self.is_right(&part).map_err(HubError::at(&part))? {
+        if !has_hash(&part, &self.head.hash)? {
             // What an earlier process has left may be damaged.
             fs::remove_file(&part).map_err(HubError::at(&part))?;
             self.fill(&part).await?;
-            if !self.is_right(&part).map_err(HubError::at(&part))? {
+            if !has_hash(&part, &self.head.hash)? {
                 fs::remove_file(&part).map_err(HubError::at(&part))?;
                 let cause = "its download has twice had another hash than the hub names";
                 return Err(self.place.unreached(cause.to_owned()));
@@ -121,21 +120,5 @@ impl Transfer<'_> {
             let total = self.head.bytes / MB;
             tracing::info!("downloading {}: {} of {total} MB", self.place, done / MB);
         }
-    }
-
-    fn is_right(&self, part: &Path) -> io::Result<bool> {
-        let is_of_git = self.head.hash.len() == 40;
-        let mut hash = Context::new(if is_of_git { &SHA1_FOR_LEGACY_USE_ONLY } else { &SHA256 });
-        if is_of_git {
-            hash.update(format!("blob {}\0", self.head.bytes).as_bytes());
-        }
-        let mut file = BufReader::with_capacity(1 << 20, File::open(part)?);
-        while let piece @ [_, ..] = file.fill_buf()? {
-            let length = piece.len();
-            hash.update(piece);
-            file.consume(length);
-        }
-        let found = String::from_iter(hash.finish().as_ref().iter().map(|it| format!("{it:02x}")));
-        Ok(found.eq_ignore_ascii_case(&self.head.hash))
     }
 }

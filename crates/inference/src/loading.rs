@@ -49,7 +49,7 @@ pub(crate) fn load(recipe: Recipe) -> Result<Loaded, String> {
     }
     let model = options.prepack_weights(true).load(graph);
     let model =
-        model.map_err(|error| format!("{} is not loaded: {error}", recipe.graph.display()))?;
+        model.map_err(|error| format!("{} is not loaded: {error}; if the file is incomplete or damaged, copy or export it again", recipe.graph.display()))?;
     let threads = Arc::new(ThreadPool::with_num_threads(1));
     let probe = reader.read(None, PROBE_TEXT).map_err(of_tokenizer)?;
     let network = Network::new(model, &recipe, &probe, &threads)?;

@@ -35,8 +35,14 @@ pub(crate) async fn start(
 ) -> Result<Runner, String> {
     let layout = Layout::fetch(&Source::parse(&config.source)?, config).await?;
     let chosen = |setting: usize, default: usize| if setting == 0 { default } else { setting };
+    let window = layout.steps.tokens_max;
+    if config.max_tokens > window {
+        tracing::warn!(
+            "model `{name}` has a window of {window} tokens, which max_tokens cannot widen"
+        );
+    }
     let recipe = Recipe {
-        tokens_max: chosen(config.max_tokens, usize::MAX).min(layout.steps.tokens_max),
+        tokens_max: chosen(config.max_tokens, usize::MAX).min(window),
         query_threads: chosen(config.threads, allowance.query_threads),
         row_threads: chosen(config.threads, allowance.row_threads),
         memory_bytes: match config.memory_bytes {
@@ -57,10 +63,14 @@ pub(crate) async fn start(
     }
     let runner = Runner::start(name, recipe).await?;
     let found = &runner.ready().sha256;
-    if !config.sha256.is_empty() && !config.sha256.eq_ignore_ascii_case(found) {
+    if config.pinned_hash().is_some_and(|pinned| !pinned.eq_ignore_ascii_case(found)) {
         return Err(format!("its files have the hash {found}, and its `sha256` says another"));
     }
-    let own_name = format!("{}{HASH_MARK}{found}", layout.origin);
+    let mut own_name = format!("{}{HASH_MARK}{found}", layout.origin);
+    if runner.tokens_max() < window {
+        // Long texts then get other vectors, which no fingerprint would tell.
+        own_name += &format!(" max_tokens:{}", runner.tokens_max());
+    }
     let kind = if runner.ready().is_reranker { "reranks" } else { "embeds" };
     tracing::info!("model `{name}` {kind} up to {} tokens: {own_name}", runner.tokens_max());
     if layout.is_guessed && !runner.ready().is_reranker {
@@ -74,7 +84,8 @@ pub(crate) async fn start(
     Ok(runner)
 }
 
-/// Whether two own names stand for the same model. The same files may come from several places.
+/// Whether two own names stand for the same model. The same files may come from several places, so
+/// only the hash counts, with what follows it.
 pub(crate) fn is_same(first: &str, second: &str) -> bool {
     match (first.rsplit_once(HASH_MARK), second.rsplit_once(HASH_MARK)) {
         (Some((_, first)), Some((_, second))) => first == second,

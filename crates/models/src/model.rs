@@ -52,6 +52,8 @@ pub struct Model {
     /// The texts of searches that wait for a call.
     waiting: Queue,
     identity: Identity,
+    /// Guards why the last call has failed, if it has. Rank: a leaf.
+    last_failure: Mutex<Option<String>>,
     /// The vectors of searches.
     cache: Cache<CacheKey, Vector>,
     /// The vectors of rows until they are written, so that a repeated request pays for none twice.
@@ -153,6 +155,7 @@ impl Model {
             queries: Lane::new(query_calls),
             waiting: Queue::default(),
             identity: Identity::default(),
+            last_failure: Mutex::default(),
             paid: paid.time_to_idle(PAID_TIME).eviction_policy(EvictionPolicy::lru()).build(),
             cache: Cache::builder().max_capacity(config.cache_bytes).weigher(weigh).build(),
             config: config.clone(),
@@ -177,6 +180,12 @@ impl Model {
     /// Whether a column that has recorded this own name got its vectors from this model.
     pub fn is_called(&self, own_name: &str) -> bool {
         local::is_same(&self.config.model, own_name)
+    }
+
+    /// Why its last call has failed, or why its child process does not start.
+    pub(crate) fn failure(&self) -> Option<String> {
+        let of_child = self.way.runner().and_then(local::Runner::failure);
+        of_child.or_else(|| self.last_failure.lock().clone()).map(|what| self.said(&what))
     }
 
     /// The memory of its child process.

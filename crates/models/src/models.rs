@@ -130,14 +130,29 @@ impl Models {
     /// # Errors
     /// Those of [`named`](Self::named), and `Invalid` if the name stands for another model here.
     pub fn of_column(&self, embed: &Embedding, collection: Object<'_>) -> Result<&Arc<Model>> {
-        let model = self.named(&embed.model, collection)?;
-        let (name, here, recorded) = (&embed.model, &model.config().model, &embed.own_name);
+        let name = &embed.model;
+        let recorded = &embed.own_name;
+        if !self.by_name.contains_key(name) {
+            return Err(Error::invalid(format!(
+                "the server's configuration has no model {name:?} under `models`, and the vectors of collection {collection} are from {recorded:?}; start the server with that model, by `--model {name}=SOURCE` or in Python by `local(models=…)`"
+            )));
+        }
+        let model = self.named(name, collection)?;
+        let here = &model.config().model;
         if model.is_called(recorded) {
             return Ok(model);
         }
         Err(Error::invalid(format!(
             "model `{name}` is {here:?} in this server's configuration, but the vectors of collection {collection} are from {recorded:?}; correct the configuration, or add a column for the new model"
         )))
+    }
+
+    /// Why this node cannot embed for a column, as far as that is known without a call.
+    pub fn fault(&self, embed: &Embedding, collection: Object<'_>) -> Option<String> {
+        match self.of_column(embed, collection) {
+            Ok(model) => model.failure(),
+            Err(error) => Some(error.message().to_owned()),
+        }
     }
 
     /// Reserves memory for this many elements of vectors.

@@ -19,8 +19,8 @@ mod tiers;
 mod tests;
 
 pub use evidence::{
-    ClusterSigns, CollectionSigns, Evidence, MemberSigns, Moment, NodeSigns, PoorIndex, ShardSigns,
-    StandbySigns, TierSigns,
+    ClusterSigns, CollectionSigns, Evidence, MemberSigns, ModelSigns, Moment, NodeSigns, PoorIndex,
+    ShardSigns, StandbySigns, TierSigns,
 };
 pub use finding::{Finding, Gain, Priority, Unit};
 pub use workload::{Habits, MissingIndex, Searches, Tail, Workload};

@@ -34,6 +34,10 @@ use vicinal_transport::KeyFiles;
 use vicinal_transport::{Peers, random};
 use vicinal_types::{Clock, Error, SystemClock};
 
+/// Why a server that starts is not ready yet.
+const LOADING: &str = "models are being downloaded or loaded; the log shows the progress";
+const OPENING: &str = "the data directory is being opened";
+
 /// How long blocking calls may keep a stopped process from exiting.
 const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -95,11 +99,12 @@ impl Server {
         let (more, milvus_addr) = listen_for_milvus(&config)?.unzip();
         let membership = Membership::start(&config, grpc_addr, &clock)?;
         let entrance = membership.as_ref().map(|member| Arc::clone(&member.entrance));
-        let (life, lives) = watch::channel(entrance.clone().map_or(Life::Opening, Life::Entering));
+        let opening = entrance.clone().map_or(Life::Opening(OPENING), Life::Entering);
+        let (life, lives) = watch::channel(opening);
         let connections = Arc::new(Connections::new(config.limits.max_connections));
         let http = Arc::new(HttpPort::new(&config, lives, recorder.clone(), connections.clone()));
         let mut background = first_tasks(&config, &http, listener, recorder, &files)?;
-        let called = Called::start(&config, collector, &clock).await?;
+        let called = Called::start(&config, collector, &life, &clock).await?;
         let handshakes = Handshakes::new(files.grpc.clone(), &config);
         let opening = open_guarded(&config, &files, Arc::clone(&clock), membership.as_ref());
         let opened = match &membership {
@@ -341,9 +346,16 @@ impl Called {
     async fn start(
         config: &Config,
         collector: Option<Collector>,
+        life: &watch::Sender<Life>,
         clock: &Arc<dyn Clock>,
     ) -> Result<Self, StartError> {
-        Ok(Self { collector, models: Models::start(config, allowance(config), clock).await? })
+        let runs_models = config.models.values().any(|model| model.is_local());
+        let next = runs_models.then(|| life.send_replace(Life::Opening(LOADING)));
+        let models = Models::start(config, allowance(config), clock).await?;
+        if let Some(next) = next {
+            life.send_replace(next);
+        }
+        Ok(Self { collector, models })
     }
 }
 

@@ -164,7 +164,9 @@ impl Tls {
                 .with_client_cert_verifier(verifier)
                 .with_single_cert(chain, key)
                 .map_err(|error| {
-                    format!("the private key does not match the first certificate in the file: {error}")
+                    format!(
+                        "the private key does not match the first certificate in the file: {error}"
+                    )
                 })?;
         config.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
         Ok(Self { acceptor: Arc::new(config).into(), expires_us })

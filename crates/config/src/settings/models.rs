@@ -161,14 +161,20 @@ impl ModelConfig {
             return wrong(key, "is for an endpoint, and `source` makes the server run the model");
         }
         let is_hash =
-            self.sha256.len() == 64 && self.sha256.chars().all(|it| it.is_ascii_hexdigit());
-        if !self.sha256.is_empty() && !is_hash {
+            |hash: &str| hash.len() == 64 && hash.chars().all(|it| it.is_ascii_hexdigit());
+        if !self.pinned_hash().is_none_or(is_hash) {
             return wrong("sha256", "is not the 64 digits that the server logs for the model");
         }
         if self.max_tokens > 0 {
             within("max_tokens", self.max_tokens, &(32..=1 << 20))?;
         }
         within("threads", self.threads, &(0..=1_024))
+    }
+
+    /// The setting `sha256`, without the prefix that it has in the log.
+    pub fn pinned_hash(&self) -> Option<&str> {
+        (!self.sha256.is_empty())
+            .then(|| self.sha256.strip_prefix("sha256:").unwrap_or(&self.sha256))
     }
 
     fn check_endpoint(&self) -> Result<(), ConfigError> {

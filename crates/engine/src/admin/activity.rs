@@ -6,7 +6,7 @@ use crate::resources::plans::IndexLabel;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vicinal_cluster::NodeCounts;
-use vicinal_planner::advice::{CollectionSigns, PoorIndex};
+use vicinal_planner::advice::{CollectionSigns, ModelSigns, PoorIndex};
 use vicinal_planner::{Way, shortfall};
 use vicinal_segment::SegmentView;
 use vicinal_shard::{Jobs, Space};
@@ -110,7 +110,12 @@ impl Engine {
 
 fn signs_of(live: &LiveCollection) -> CollectionSigns {
     let space = Space::of(live.shards.open().map(AsRef::as_ref));
+    let models = live.info.spec.schema.columns().iter().filter_map(|column| {
+        let embedding = column.embed.as_deref()?.clone();
+        Some(ModelSigns { column: column.name.clone(), embedding, fault: None })
+    });
     let mut signs = CollectionSigns {
+        models: models.collect(),
         id: live.info.id,
         database: live.info.database.clone(),
         name: live.info.spec.name.clone(),

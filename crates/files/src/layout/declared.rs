@@ -36,7 +36,10 @@ pub(super) fn kind(draft: &mut Draft<'_>, at: usize) -> Result<Option<VectorType
             )));
         }
         None => {
-            let note = format!("`{name}` has no index to take a metric from, so its metric is {}", suited[0]);
+            let note = format!(
+                "`{name}` has no index to take a metric from, so its metric is {}",
+                suited[0]
+            );
             draft.notes.push(note + "; --metric gives another");
             suited[0]
         }

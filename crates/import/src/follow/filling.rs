@@ -280,7 +280,8 @@ impl Filling {
             Verdict::Kept => {}
             Verdict::Forgotten => self.add_unlisted(),
             Verdict::Culprit(key) => {
-                let reason = format!("the model fails for this row's text, but embeds other texts: {error}");
+                let reason =
+                    format!("the model fails for this row's text, but embeds other texts: {error}");
                 self.flaws.replace(
                     Lack::Embedding,
                     [],

@@ -69,7 +69,8 @@ impl Layout {
         };
         let hub = Hub::of_environment().map_err(|error| error.to_string())?;
         let snapshot = hub.snapshot(repository, revision, TOKENIZER).await;
-        let snapshot = snapshot.map_err(|error| error.to_string())?;
+        let snapshot =
+            snapshot.map_err(|error| format!("there is no folder {repository}, and {error}"))?;
         let origin = format!("{repository}@{}", snapshot.commit());
         let files = Files::Hub(snapshot);
         let original = original(&files).await?;
@@ -91,7 +92,8 @@ impl Layout {
         let about = settings.json("config_sentence_transformers.json").await?;
         let network = files.json("config.json").await?;
         let of_tokenizer = files.json("tokenizer_config.json").await?;
-        let tokenizer = files.path(TOKENIZER).await?.ok_or("it has no tokenizer.json")?;
+        let tokenizer =
+            files.path(TOKENIZER).await?.ok_or_else(|| format!("{origin} has no {TOKENIZER}"))?;
         let (graph, weights) = graph_of(files, &config.file).await?;
         let stated = [&of_tokenizer["model_max_length"], &network["max_position_embeddings"]];
         let tokens_max = size(&own["max_seq_length"])
@@ -101,7 +103,9 @@ impl Layout {
         let row_prefix = prefix(&config.row_prefix, &about, &["document", "passage", "corpus"]);
         let has_prefix = !query_prefix.is_empty() || !row_prefix.is_empty();
         let obstacle = match modules.other {
-            Some(other) => Some(format!("it has a module {other} that its graph lacks")),
+            Some(other) => Some(format!(
+                "it has a module {other} that its graph lacks; run this model behind an endpoint"
+            )),
             None => (has_prefix && !modules.pools_prefix)
                 .then(|| "it leaves its prefixes out of the pooling".to_owned()),
         };

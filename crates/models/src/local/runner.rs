@@ -84,6 +84,14 @@ impl Runner {
         self.tokens_max
     }
 
+    /// Why the last start has failed, if no child runs.
+    pub(crate) fn failure(&self) -> Option<String> {
+        match &*self.state.borrow() {
+            State::Failed(reason) => Some(reason.clone()),
+            State::Starting | State::Up(_) => None,
+        }
+    }
+
     /// The memory of the child, without the pages of files.
     pub(crate) fn bytes(&self) -> u64 {
         let State::Up(link) = self.state.borrow().clone() else { return 0 };

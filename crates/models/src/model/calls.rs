@@ -219,6 +219,10 @@ impl Model {
             Err(Failure::Down(..)) => "down",
             Err(Failure::Wrong(_)) => "wrong",
         };
+        *self.last_failure.lock() = match &answer {
+            Err(Failure::Down(what, _) | Failure::Wrong(what)) => Some(what.clone()),
+            Ok(_) | Err(Failure::Refused(_) | Failure::Limited(..)) => None,
+        };
         let name = || self.name.clone();
         metrics::counter!("vicinal_model_calls_total", "model" => name(), "outcome" => outcome)
             .increment(1);

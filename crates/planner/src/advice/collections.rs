@@ -7,7 +7,8 @@ use super::finding::{Finding, Gain, Priority, named, percent, serve_with, share,
 const DELETED_BYTES_MIN: u64 = 1 << 20;
 
 pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
-    let rules = |of| [closed(evidence, of), deleted(evidence, of), drift(of), poor_index(of)];
+    let rules =
+        |of| [closed(evidence, of), deleted(evidence, of), drift(of), poor_index(of), model(of)];
     evidence.collections.iter().flat_map(rules).flatten().collect()
 }
 
@@ -22,6 +23,24 @@ fn closed(evidence: &Evidence, of: &CollectionSigns) -> Option<Finding> {
         figures: vec![("shards", own.len() as f64)],
         cause: own.first()?.1.clone(),
         advice: "Remove the cause, and the shard opens. If its data is lost, restore a snapshot."
+            .to_owned(),
+        command: format!("vicinal describe {flags}"),
+        gain: None,
+    })
+}
+
+fn model(of: &CollectionSigns) -> Option<Finding> {
+    let (column, fault) =
+        of.models.iter().find_map(|model| Some((&model.column, model.fault.as_ref()?)))?;
+    let (subject, flags) = named(&of.database, &of.name);
+    Some(Finding {
+        rule: "model_unusable",
+        priority: Priority::Now,
+        subject,
+        sign: format!("This node cannot embed texts for its column `{column}`."),
+        figures: Vec::new(),
+        cause: format!("Writes and searches by a text fail, because {fault}."),
+        advice: "Give this node the model that the column names, and see that the model answers."
             .to_owned(),
         command: format!("vicinal describe {flags}"),
         gain: None,

@@ -1,7 +1,7 @@
 //! What the rules know. Whatever is left at its default makes no finding.
 
 use super::workload::Workload;
-use vicinal_types::{CollectionId, NodeId, ShardId};
+use vicinal_types::{CollectionId, Embedding, NodeId, ShardId};
 
 /// What one node has seen.
 #[derive(Clone, Debug, Default)]
@@ -184,6 +184,19 @@ pub struct CollectionSigns {
     pub drift: Option<(String, f64)>,
     /// An index that does not reach its declared recall.
     pub poor_index: Option<PoorIndex>,
+    /// Its columns that have a model.
+    pub models: Vec<ModelSigns>,
+}
+
+/// A vector column that has a model.
+#[derive(Clone, Debug)]
+pub struct ModelSigns {
+    /// Its name.
+    pub column: String,
+    /// What it has recorded of the model.
+    pub embedding: Embedding,
+    /// Why this node cannot embed for it.
+    pub fault: Option<String>,
 }
 
 /// An index that does not reach its declared recall.

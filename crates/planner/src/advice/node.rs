@@ -472,8 +472,9 @@ fn digests(evidence: &Evidence) -> Option<Finding> {
 
 fn history(evidence: &Evidence) -> Option<Finding> {
     let seconds = evidence.node.short_history?.as_secs();
-    let sign =
-        format!("A shard's history covers only the last {seconds} s, which is less than `history.keep_s`.");
+    let sign = format!(
+        "A shard's history covers only the last {seconds} s, which is less than `history.keep_s`."
+    );
     let cause = "History was deleted to make room for writes or because it reached a limit, or one of its files was damaged.";
     let advice = "Make room on the disk, raise `history.bytes`, or lower `history.keep_s`.";
     Some(Finding {
@@ -484,8 +485,9 @@ fn history(evidence: &Evidence) -> Option<Finding> {
 
 fn history_room(evidence: &Evidence) -> Option<Finding> {
     let bytes = evidence.node.history_room?;
-    let sign =
-        format!("There is room for only {bytes} bytes of history, so a larger delete or drop may be impossible to undo.");
+    let sign = format!(
+        "There is room for only {bytes} bytes of history, so a larger delete or drop may be impossible to undo."
+    );
     let cause = "Less than four times `storage.disk_reserve_bytes` is free.";
     let advice = "Make room on the disk, or lower that reserve.";
     Some(Finding {
@@ -496,7 +498,8 @@ fn history_room(evidence: &Evidence) -> Option<Finding> {
 
 fn damage(evidence: &Evidence) -> impl Iterator<Item = Finding> {
     let missing = evidence.node.missing_rows.iter().map(|(shard, cause)| {
-        let sign = "A segment is damaged, so writes are refused, and so are reads without `partial_ok`.";
+        let sign =
+            "A segment is damaged, so writes are refused, and so are reads without `partial_ok`.";
         let advice = "Restore its files or a snapshot, or stop the server and give its rows up.";
         let command = format!("vicinal verify --data-dir {}", shell_word(&evidence.node.directory));
         (shard, plain("missing_rows", Priority::Now, [sign, cause, advice, &command]))

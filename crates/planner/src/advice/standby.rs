@@ -22,7 +22,8 @@ fn finding(signs: &StandbySigns) -> Finding {
         plain("standby_late", Priority::Felt, [sign, "It was demoted.", advice, command])
     } else if let Some(first) = partial.first() {
         let sign = format!("It is a standby of {source}, and cannot take over.");
-        let cause = format!("Collections whose copy is incomplete: {}, such as {first}.", partial.len());
+        let cause =
+            format!("Collections whose copy is incomplete: {}, such as {first}.", partial.len());
         let advice = format!("Let its sync finish, which is {owner}.");
         plain("standby_partial", Priority::Felt, [&sign, &cause, &advice, command])
     } else if *lag_s > LAG_S_MAX || !failures.is_empty() {

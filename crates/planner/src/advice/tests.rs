@@ -2,7 +2,7 @@
 
 use super::*;
 use std::net::Ipv4Addr;
-use vicinal_types::{CollectionId, ColumnIndex, GroupId, NodeId};
+use vicinal_types::{CollectionId, ColumnIndex, Embedding, GroupId, NodeId};
 
 const MS: u64 = 1_000_000;
 const GIB: u64 = 1 << 30;
@@ -136,6 +136,12 @@ const CASES: &[Case] = &[
     ("growing_lag", 999, 1_000, |it, n| it.node.lagging = vec![(GroupId(1), 10, n)]),
     ("deleted_rows", 400, 450, |it, n| it.collections[0].deleted_bytes = n << 20),
     ("recall_drift", 4, 5, |it, n| it.collections[0].drift = Some(("v".to_owned(), n as f64 / 100.0))),
+    ("model_unusable", 0, 1, |it, n| {
+        let fault = (n > 0).then(|| "model `m` is down".to_owned());
+        let [model, from, own_name, query_prefix, row_prefix, fingerprint] = Default::default();
+        let embedding = Embedding { model, from, also_from: Vec::new(), own_name, query_prefix, row_prefix, fingerprint };
+        it.collections[0].models = vec![ModelSigns { column: "v".to_owned(), embedding, fault }];
+    }),
     ("recall_below_target", 0, 1, |it, n| {
         it.collections[0].poor_index = (n > 0).then(|| PoorIndex { column: "v".to_owned(), reached: 0.8, wanted: 0.95 });
     }),

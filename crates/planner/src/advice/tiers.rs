@@ -62,7 +62,9 @@ fn caches(evidence: &Evidence, searched: &Searched<'_>) -> Option<Finding> {
             size(capacity),
             size(far)
         ),
-        advice: format!("Set `{setting}: {wanted}`, which is enough for all of it. A smaller increase helps less."),
+        advice: format!(
+            "Set `{setting}: {wanted}`, which is enough for all of it. A smaller increase helps less."
+        ),
         command: serve_with(&setting, wanted),
         gain: searched.saving(saved as f64),
         ..cold

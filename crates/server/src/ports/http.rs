@@ -34,8 +34,8 @@ use vicinal_types::Error;
 /// How far the server has come in its life.
 #[derive(Clone)]
 pub(crate) enum Life {
-    /// The engine reads its files and replays the log.
-    Opening,
+    /// The models start, or the engine reads its files and replays the log. The text says which.
+    Opening(&'static str),
     /// A node with a peer port opens its engine, or is not in its cluster yet.
     Entering(Arc<Entrance>),
     /// Requests are served.
@@ -112,7 +112,7 @@ impl HttpPort {
     async fn api(&self, request: Request<Incoming>, remote: Arc<Remote>) -> Response<Body> {
         let door = match &*self.life.borrow() {
             Life::Serving(_, door, rest) => Ok((Arc::clone(door), Arc::clone(rest))),
-            Life::Opening | Life::Entering(_) => Err("the server is not ready; see /readyz"),
+            Life::Opening(_) | Life::Entering(_) => Err("the server is not ready; see /readyz"),
             Life::Stopping(_) => Err("the server is shutting down"),
         };
         let is_rest = RestDoor::serves(request.uri().path());
@@ -175,12 +175,12 @@ impl HttpPort {
         let may_be_open = (is_loopback || server.insecure) && !self.config.needs_credentials();
         let auth = match &*self.life.borrow() {
             // Users are not known yet, and no metric names a collection yet.
-            Life::Opening | Life::Entering(_)
+            Life::Opening(_) | Life::Entering(_)
                 if route == Rpc::METRICS && may_be_open && !remote.skips_tls =>
             {
                 return Ok(());
             }
-            Life::Opening | Life::Entering(_) => None,
+            Life::Opening(_) | Life::Entering(_) => None,
             Life::Serving(service, ..) => Some(Arc::clone(service.auth())),
             Life::Stopping(auth) => auth.upgrade(),
         };
@@ -196,7 +196,7 @@ impl HttpPort {
     fn is_open(&self) -> Result<bool, Error> {
         match &*self.life.borrow() {
             Life::Serving(service, ..) => service.auth().is_open(),
-            Life::Opening | Life::Entering(_) | Life::Stopping(_) => {
+            Life::Opening(_) | Life::Entering(_) | Life::Stopping(_) => {
                 Ok(!self.config.needs_credentials())
             }
         }
@@ -205,7 +205,7 @@ impl HttpPort {
     /// With the query `writes`, the node must also reach a majority.
     fn readiness(&self, query: &str) -> Response<Full<Bytes>> {
         let reason = match &*self.life.borrow() {
-            Life::Opening => Some("not ready: the data directory is being opened\n".to_owned()),
+            Life::Opening(step) => Some(format!("not ready: {step}\n")),
             Life::Stopping(_) => Some("not ready: the server is shutting down\n".to_owned()),
             Life::Entering(entrance) => Some(format!("not ready: {}\n", entrance.waits_for.lock())),
             Life::Serving(service, ..) => {
@@ -230,7 +230,7 @@ impl HttpPort {
         let render = move || {
             let scrape = match life {
                 Life::Serving(service, ..) => service.scrape()?,
-                Life::Opening | Life::Entering(_) | Life::Stopping(_) => Scrape::default(),
+                Life::Opening(_) | Life::Entering(_) | Life::Stopping(_) => Scrape::default(),
             };
             Ok::<_, Error>(recorder.text(&scrape))
         };
@@ -284,7 +284,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_server_that_opens_or_stops_is_not_ready_and_says_why() {
-        let (life, receiver) = watch::channel(Life::Opening);
+        let (life, receiver) = watch::channel(Life::Opening("it is being opened"));
         let recorder = Recorder::of_process().expect("the process's recorder");
         let port =
             HttpPort::new(&Config::default(), receiver, recorder, Arc::new(Connections::new(1)));

@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_access::Object;
 use vicinal_api::v1;
 use vicinal_engine::advice::{ClusterSigns, Finding, examine, examine_cluster};
 use vicinal_gate::Call;
@@ -141,6 +142,12 @@ impl Service {
             evidence.node.held_backups = backups.held;
         } else if evidence.collections.iter().any(|signs| signs.rows > 0) {
             evidence.node.unsaved_s = self.unsaved_s().await;
+        }
+        for collection in &mut evidence.collections {
+            let object = Object::Collection(&collection.database, &collection.name);
+            for column in &mut collection.models {
+                column.fault = self.models.fault(&column.embedding, object);
+            }
         }
         Ok((examine(&evidence), evidence.load()))
     }

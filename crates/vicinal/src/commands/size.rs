@@ -152,7 +152,9 @@ fn print(lines: &[Line]) -> Result<(), Failure> {
     row("build, s", &|of| output::count(of.sizing.build_s));
     row("searches/s", &|of| output::count(of.sizing.searches_per_s));
     grid.print()?;
-    output::line("`memory` includes as many rows as fit. For the tier `far`, add the size of its caches.")
+    output::line(
+        "`memory` includes as many rows as fit. For the tier `far`, add the size of its caches.",
+    )
 }
 
 /// The kind of an index, and its codes.

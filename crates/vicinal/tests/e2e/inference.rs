@@ -62,6 +62,17 @@ fn metric(server: &Server, beginning: &str) -> Option<f64> {
     page.lines().find(|line| line.starts_with(beginning))?.rsplit(' ').next()?.parse().ok()
 }
 
+/// The doctor's causes for columns that cannot be embedded.
+fn diagnosis(server: &Server) -> String {
+    let printed = server.command(&["doctor", "--json"]).output().unwrap().stdout;
+    let report: Value = serde_json::from_slice(&printed).unwrap();
+    let findings = report["findings"].as_array().unwrap().iter();
+    findings
+        .filter(|it| it["rule"] == "model_unusable")
+        .map(|it| it["cause"].as_str().unwrap().to_owned())
+        .collect()
+}
+
 const CUT_ROWS: &str = r#"vicinal_model_cut_texts_total{model="mini",of="rows"}"#;
 
 #[test]
@@ -141,7 +152,7 @@ fn a_model_that_cannot_run_is_refused_at_the_start() {
     let pooled = |pooling| good().with_modules(&["Pooling"]).with("Pooling/config.json", &pooling);
     let prompts = json!({ "prompts": { "query": "q: " } });
     for (model, cause) in [
-        (good().without("tokenizer.json"), "it has no tokenizer.json"),
+        (good().without("tokenizer.json"), "tiny has no tokenizer.json"),
         (good().without("onnx/model.onnx"), "no onnx/model.onnx and no model.onnx"),
         (good().with_bytes("tokenizer.json", "{"), "tokenizer.json cannot be used"),
         (good().with_bytes("config.json", "{"), "config.json is no JSON"),
@@ -178,7 +189,7 @@ fn a_column_takes_the_same_files_from_anywhere_and_no_others() {
     // Columns have recorded such hashes, so this one never changes.
     const HASH: &str = "3fc62adc8d8e46dd6af945e967b05a8c42f86817a822c5fc97f5e56f9d9888b9";
     let desk = Desk::new(&Tiny::embedder());
-    let server = desk.setup.clone().with("MODELS__MINI__SHA256", HASH).start();
+    let server = desk.setup.clone().with("MODELS__MINI__SHA256", format!("sha256:{HASH}")).start();
     desk.import(&server, &["dog", "cat"]);
     server.stop();
     let with = |name: &str, model: Tiny| {
@@ -193,4 +204,41 @@ fn a_column_takes_the_same_files_from_anywhere_and_no_others() {
         assert!(refused.contains(&format!("are from \"tiny sha256:{HASH}\"")), "{refused}");
     }
     assert_eq!(ask(&server, "search -c c -k 1 --id 1", &[])[0]["id"], 1);
+    assert!(diagnosis(&server).contains("are from \"tiny sha256:"));
+    server.stop();
+
+    let server = Setup::new(desk.directory.path()).start();
+    let refused = server.fails(&["search", "-c", "c", "--about=cat"]);
+    assert!(refused.contains(HASH) && refused.contains("--model mini=SOURCE"), "{refused}");
+    assert!(diagnosis(&server).contains("has no model \"mini\""));
+    server.stop();
+    assert_eq!(diagnosis(&desk.setup.start()), "");
+}
+
+#[test]
+fn a_shorter_window_is_another_model() {
+    let wide = json!({ "max_seq_length": 40 });
+    let desk = Desk::new(&Tiny::embedder().with("sentence_bert_config.json", &wide));
+    let with = |tokens: usize| desk.setup.clone().with("MODELS__MINI__MAX_TOKENS", tokens).start();
+    let server = with(0);
+    desk.import(&server, &["dog", "cat"]);
+    server.stop();
+    assert_eq!(nearest(&with(99), "cat"), 1);
+    let refused = with(32).fails(&["update", "-c", "c", "0", "--set", "body='rain'"]);
+    assert!(refused.contains(" max_tokens:32\" in this server's"), "{refused}");
+}
+
+#[test]
+fn a_folder_without_a_model_gets_one_by_the_command_that_its_refusal_names() {
+    let desk = Desk::new(&Tiny::embedder());
+    let server = desk.setup.start();
+    let file = desk.put("notes/a.md", "# rain\n\nA dog.\n\n# Sun\n\nA cat.");
+    ask(&server, "import -c d", &[&file]);
+    let refused = server.fails(&["import", "-c", "d", "--embed", "mini", &file]);
+    let advised = refused.split("`vicinal ").nth(1).unwrap().split('`').next().unwrap();
+    assert_eq!(ask(&server, advised, &[])[0]["embedded"], 2);
+    assert_eq!(ask(&server, advised, &[])[0]["embedded"], 0);
+    ask(&server, "import -c d --embed mini", &[&file]);
+    let found = ask(&server, "search -c d -k 1 --columns text --about", &["rain"]);
+    assert_eq!(found[0]["text"], "A dog.");
 }

@@ -94,6 +94,17 @@ fn store_of(
     let has_language = |name: &String| {
         described.texts.iter().flat_map(|of| &of.indexes).any(|index| index.language == *name)
     };
+    let has_any_model =
+        described.embeddings.iter().flat_map(|of| &of.embed).any(|embed| !embed.model.is_empty());
+    if let Some(model) = &files.column.embed
+        && !has_any_model
+        && has_document_columns(&described)
+    {
+        let name = collection.name();
+        return Err(Failure::new(format!(
+            "collection `{name}` has no model; give it one with `vicinal embed -c {name} --column vector --model {model} --from heading,text`, or choose another name"
+        )));
+    }
     let further = FURTHER.map(|(name, _)| has_column(&described, name));
     let difference = if !has_document_columns(&described) {
         "without the columns of documents: path, folder, heading, text and start"

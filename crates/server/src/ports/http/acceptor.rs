@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use vicinal_transport::Handshakes;
 
 /// How health checks begin, if they have no TLS.
-const CHECKS: [&[u8]; 2] = [b"GET /healthz ", b"GET /readyz "];
+const CHECKS: [&[u8]; 3] = [b"GET /healthz ", b"GET /readyz ", b"GET /readyz?"];
 
 /// A connection that says nothing for so long is passed on.
 const FIRST_BYTES_WAIT: Duration = Duration::from_secs(1);

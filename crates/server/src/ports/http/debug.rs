@@ -67,7 +67,7 @@ pub(super) async fn end_profiles_at_stop(mut life: watch::Receiver<Life>) {
 fn serving(life: &Life) -> Option<Arc<Service>> {
     match life {
         Life::Serving(service, ..) => Some(Arc::clone(service)),
-        Life::Opening | Life::Entering(_) | Life::Stopping(_) => None,
+        Life::Opening(_) | Life::Entering(_) | Life::Stopping(_) => None,
     }
 }
 

@@ -56,7 +56,9 @@ fn a_second_file_without_ids_is_not_taken_for_the_first() {
         assert_eq!(desk.loaded(&name, &first, &flags), [3, 0, 0], "{name}");
         assert_eq!(desk.loaded(&name, &first, &flags), [0, 3, 0], "{name}: once more");
         let error = desk.refused(&name, &second, &flags);
-        for words in ["second.parquet: row 0 differs from the stored row 0", "--id COLUMN", "--upsert"] {
+        for words in
+            ["second.parquet: row 0 differs from the stored row 0", "--id COLUMN", "--upsert"]
+        {
             assert!(error.contains(words), "{name}: {error}");
         }
         assert_eq!(desk.loaded(&name, &first, &flags), [0, 3, 0], "{name}: nothing has changed");

@@ -2,7 +2,7 @@
 
 use super::tiny::Tiny;
 use super::{Desk, assert_vector, nearest};
-use crate::process::{Ended, Server, Starting, free_address, write_file};
+use crate::process::{Ended, Server, Starting, free_address, http, until, write_file};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
@@ -92,6 +92,10 @@ impl Hub {
 }
 
 fn start(desk: &Desk, hub: SocketAddr, source: &str, more: &[[&str; 2]]) -> Result<Server, Ended> {
+    spawn(desk, hub, source, more).up()
+}
+
+fn spawn(desk: &Desk, hub: SocketAddr, source: &str, more: &[[&str; 2]]) -> Starting {
     let mut command = desk.setup.clone().with("MODELS__MINI__SOURCE", source).command();
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy().to_uppercase();
@@ -102,7 +106,7 @@ fn start(desk: &Desk, hub: SocketAddr, source: &str, more: &[[&str; 2]]) -> Resu
     command.env("HF_HOME", desk.directory.path().join("hf"));
     command.env("HF_ENDPOINT", format!("http://{hub}"));
     command.envs(more.iter().map(|[name, value]| (name, value)));
-    Starting::new(command).up()
+    Starting::new(command)
 }
 
 #[track_caller]
@@ -158,6 +162,38 @@ fn a_download_goes_on_where_it_broke_off_and_wrong_bytes_are_never_kept() {
     let seen = std::mem::take(&mut hub.state().seen);
     let asked = |name, range| seen.iter().any(|head| head.contains(name) && head.contains(range));
     assert!(asked(GRAPH, "bytes=100-") && asked("tokenizer.json", "bytes=300-"), "{seen:#?}");
+}
+
+#[test]
+fn a_damaged_file_of_the_cache_is_downloaded_again_or_named() {
+    let model = Tiny::embedder();
+    let hub = Hub::start("a/b", model.clone());
+    let desk = Desk::new(&model);
+    start(&desk, hub.address, "a/b", &[]).unwrap().stop();
+    let snapshot = desk.directory.path().join("hf/hub/models--a--b/snapshots").join("0".repeat(40));
+    let blob = snapshot.join(GRAPH).canonicalize().unwrap();
+    let mut flipped = model.0[GRAPH].clone();
+    flipped[model.0[GRAPH].len() / 2] ^= 1;
+    for damaged in [&flipped[..], &flipped[..100]] {
+        write_file(&blob, damaged);
+        let cause = format!("{} is damaged; copy it again", blob.display());
+        refused(start(&desk, hub.address, "a/b", &[["HF_HUB_OFFLINE", "1"]]), &cause);
+        start(&desk, hub.address, "a/b", &[]).unwrap().stop();
+        assert_eq!(std::fs::read(&blob).unwrap(), model.0[GRAPH]);
+    }
+}
+
+#[test]
+fn a_server_that_waits_for_the_hub_says_so() {
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let page = free_address();
+    let mut desk = Desk::new(&Tiny::embedder());
+    desk.setup = desk.setup.with("HTTP__ADDRESS", page);
+    let starting = spawn(&desk, silent.local_addr().unwrap(), "a/b", &[]);
+    let _asked = silent.accept().unwrap();
+    let (status, reason) = until("an answer", || http(page, "/readyz"));
+    assert!(status == 503 && reason.contains("models are being downloaded"), "{reason}");
+    starting.kill();
 }
 
 #[test]

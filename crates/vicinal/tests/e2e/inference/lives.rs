@@ -50,10 +50,12 @@ fn changed_files_are_not_run_and_searches_by_vector_go_on() {
     signal(child_of(&server), Signal::KILL);
     let refused = server.fails(&["search", "-c", "c", "--about", "cat"]);
     assert!(refused.contains("does not start again"), "{refused}");
+    assert!(super::diagnosis(&server).contains("does not start again"));
     assert_eq!(ask(&server, "search -c c -k 1 --id 1", &[])[0]["id"], 1);
     Tiny::embedder().save(&folder);
     let search = || server.command(&["search", "-c", "c", "--about", "cat"]).output().unwrap();
     until("the model's return", || search().status.success().then_some(()));
+    assert_eq!(super::diagnosis(&server), "");
     let lines = server.stop().lines;
     assert!(lines.iter().any(|line| line.contains("its files have changed")), "{lines:#?}");
 }
