@@ -979,7 +979,7 @@ export type SearchBatchRequest = {
 export type SearchBatchResponse = {
   /** With `partial_ok`: a line for each part that the answer lacks. */
   missing_rows?: Array<string> | undefined;
-  /** Which way the scores point. */
+  /** Whether a higher or a lower score means a closer match. */
   nearer: "higher" | "lower";
   /** In a cluster: how far each shard was when it was read. */
   read_at?: Array<Position> | undefined;
@@ -1105,16 +1105,16 @@ export type SearchResponse = {
   hits: Array<Hit>;
   /** With `partial_ok`: a line for each part that the answer lacks. */
   missing_rows?: Array<string> | undefined;
-  /** Which way the scores point. */
+  /** Whether a higher or a lower score means a closer match. */
   nearer: "higher" | "lower";
   /** With `cursor`: that of the next page, or null after the last. */
   next: string | null;
   /** In a cluster: how far each shard was when it was read. */
   read_at?: Array<Position> | undefined;
   report: plain_SearchReport;
-  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. With `count_groups`, their groups. */
+  /** With `total` or `facets`: all rows that the text finds, and the nearest `depth` rows of a vector. With `count_groups`, their groups. */
   total?: number | null | undefined;
-  /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
+  /** With `total`: whether a stage reached its `depth`, so that more rows might match. */
   total_is_bounded?: boolean | null | undefined;
   /** The type of `id` and of each column. */
   types: { [key: string]: string };
@@ -1127,9 +1127,9 @@ export type SearchResult = {
   facets?: Array<FacetCounts> | undefined;
   /** Nearest first. */
   hits: Array<Hit>;
-  /** With `total` or `facets`: all rows that the text finds, and those that a vector hands up. With `count_groups`, their groups. */
+  /** With `total` or `facets`: all rows that the text finds, and the nearest `depth` rows of a vector. With `count_groups`, their groups. */
   total?: number | null | undefined;
-  /** With `total`: whether a stage has handed up as many rows as its `depth` allows. */
+  /** With `total`: whether a stage reached its `depth`, so that more rows might match. */
   total_is_bounded?: boolean | null | undefined;
 };
 
@@ -1161,7 +1161,7 @@ export type Stage = {
   column?: string | null | undefined;
   /** The columns that it reads. Default: those of the text index. */
   columns?: Array<string> | undefined;
-  /** The rows that it hands up. Default: 100. */
+  /** The most rows that it passes to the next stage. Default: 100. */
   depth?: number | undefined;
   /** Reorders the rows of its input, so that each differs from those before it. */
   diverse?: Diversity | undefined;
@@ -1244,7 +1244,7 @@ export type TenantSize = {
 };
 
 export type TenantsRequest = {
-  /** The page begins behind this key: the `next` of the page before. */
+  /** The page begins after this key. Give the `next` of the previous page. */
   after?: Id | null | undefined;
   /** How a replica is chosen. */
   balance?: Balance | null | undefined;
