@@ -13,7 +13,9 @@ pub(crate) fn is_attended() -> bool {
 pub(crate) fn confirmed(action: &str, name: &str) -> Result<bool, Failure> {
     let input = std::io::stdin();
     if !input.is_terminal() {
-        return Err(Failure::new(format!("nobody can confirm to {action}; add --yes")));
+        return Err(Failure::new(format!(
+            "there is no terminal on which to confirm; add --yes to {action}"
+        )));
     }
     output::note(format_args!("{action}? Type `{name}`:"));
     let mut answer = String::new();

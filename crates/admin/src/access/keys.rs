@@ -125,7 +125,11 @@ pub fn run(command: &Command) -> Result<(), Failure> {
         Command::Update(args) => block_on(update(args)),
         Command::Rotate { named, overlap, printing } => printing.deliver(named, async {
             let request = proto::RotateKeyRequest { name: named.name.clone(), overlap_s: *overlap };
-            Ok(named.connection.connect().await?.rotate_key(request).await?)
+            let secret = named.connection.connect().await?.rotate_key(request).await?;
+            if *overlap > 0 {
+                output::note(format_args!("the old key works for up to {overlap} more seconds"));
+            }
+            Ok(secret)
         }),
         Command::Drop(Named { name, connection }) => block_on(async {
             connection.connect().await?.drop_key(name).await?;

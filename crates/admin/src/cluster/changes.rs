@@ -102,7 +102,9 @@ pub(super) async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     if args.common.json {
         return output::json(&json!({ "node_id": node, "state": "removed", "warnings": warnings }));
     }
-    output::line(format_args!("node {node} is removed; stop it and delete its directory"))
+    output::line(format_args!(
+        "node {node} is removed; stop it and erase its data, unless a new node has replaced it there"
+    ))
 }
 
 /// Asks, if drops would be lost with a drained node. Draining it again names them, and changes nothing.

@@ -52,7 +52,7 @@ async fn keys_and_stages_rank_by_examples_formulas_and_diversity() {
     for (body, status, reason) in [
         (json!({ "like": "x" }), 404, "x"),
         (json!({ "like": ["n0", [1]] }), 400, "like[1]: it has 1 numbers"),
-        (json!({ "like": "n0", "id": "n1" }), 400, "search for"),
+        (json!({ "like": "n0", "id": "n1" }), 400, "give one of"),
         (json!({ "id": "n0", "skip_missing": true }), 400, "need `like`"),
         (json!({ "id": "n0", "diverse": "yes" }), 400, "diverse: "),
         (json!({ "id": "n0", "formula": "1", "parameters": { "w": 1 } }), 400, "no condition"),

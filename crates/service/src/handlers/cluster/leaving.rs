@@ -31,6 +31,9 @@ fn described(drop: &KeptDrop) -> String {
 
 fn unknown(drops: &Drops, node: NodeId) -> Option<String> {
     let is_silent = drops.silent.iter().any(|(silent, _)| *silent == node);
-    is_silent
-        .then(|| format!("node {node} has not listed its drops; any that only it has go with it"))
+    is_silent.then(|| {
+        format!(
+            "node {node} did not answer; a dropped collection that only it kept cannot be undropped"
+        )
+    })
 }

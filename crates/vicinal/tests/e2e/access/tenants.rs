@@ -151,7 +151,7 @@ fn an_import_reads_its_key_file_again() {
     let line = "import -c docs more.csv --rate 100 --batch-rows 10";
     let import = shop.command("a").args(line.split(' ')).stdout(Stdio::null()).spawn();
     until("the first rows", || (shop.run("a", "count -c docs", "").trim() != "1").then_some(()));
-    let new = shop.run("root", "keys rotate a --overlap 1h", "");
+    let new = shop.run("root", "keys rotate a --overlap 1h", "for up to 3600 more seconds");
     vicinal_storage::replace_file(
         &vicinal_storage::FileDisk,
         &shop.desk.folder.path().join("a.key"),
