@@ -356,7 +356,7 @@ mod tests {
         room.look();
         let error = room.check_job("a merge", 1_501, 1_501).expect_err("too much").to_string();
         assert!(error.contains("a merge writes about 1501 bytes"), "{error}");
-        assert!(error.contains("has room for 1500"), "{error}");
+        assert!(error.contains("has room for only 1500"), "{error}");
         assert!(room.check_job("a merge", 1_501, 1_600).is_ok(), "it gives back more");
         assert!(room.take(1_500, 0).is_some());
     }

@@ -20,24 +20,28 @@ const ESCAPED = new RegExp(`[&<>\r${FORBIDDEN}]|_(?=x[0-9a-fA-F]{1,4}[_${FORBIDD
 const ENTITIES = { "&": "&amp;", "<": "&lt;", ">": "&gt;", "\r": "&#13;" };
 
 const PROLOGUE = `<?xml version="1.0" encoding="UTF-8" standalone="yes"?>`;
+const PACKAGE = "http://schemas.openxmlformats.org/package/2006";
+const LINKS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+const MAIN = "http://schemas.openxmlformats.org/spreadsheetml/2006/main";
+const TYPE = "application/vnd.openxmlformats-officedocument.spreadsheetml";
 const PARTS = {
-  "[Content_Types].xml": `<Types xmlns="http://schemas.openxmlformats.org/package/2006/content-types">
+  "[Content_Types].xml": `<Types xmlns="${PACKAGE}/content-types">
 <Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/>
-<Override PartName="/xl/workbook.xml" ContentType="application/vnd.openxmlformats-officedocument.spreadsheetml.sheet.main+xml"/>
-<Override PartName="/xl/styles.xml" ContentType="application/vnd.openxmlformats-officedocument.spreadsheetml.styles+xml"/>
-<Override PartName="/xl/worksheets/sheet1.xml" ContentType="application/vnd.openxmlformats-officedocument.spreadsheetml.worksheet+xml"/>
+<Override PartName="/xl/workbook.xml" ContentType="${TYPE}.sheet.main+xml"/>
+<Override PartName="/xl/styles.xml" ContentType="${TYPE}.styles+xml"/>
+<Override PartName="/xl/worksheets/sheet1.xml" ContentType="${TYPE}.worksheet+xml"/>
 </Types>`,
-  "_rels/.rels": `<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">
-<Relationship Id="rId1" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/officeDocument" Target="xl/workbook.xml"/>
+  "_rels/.rels": `<Relationships xmlns="${PACKAGE}/relationships">
+<Relationship Id="rId1" Type="${LINKS}/officeDocument" Target="xl/workbook.xml"/>
 </Relationships>`,
-  "xl/_rels/workbook.xml.rels": `<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">
-<Relationship Id="rId1" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/worksheet" Target="worksheets/sheet1.xml"/>
-<Relationship Id="rId2" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/styles" Target="styles.xml"/>
+  "xl/_rels/workbook.xml.rels": `<Relationships xmlns="${PACKAGE}/relationships">
+<Relationship Id="rId1" Type="${LINKS}/worksheet" Target="worksheets/sheet1.xml"/>
+<Relationship Id="rId2" Type="${LINKS}/styles" Target="styles.xml"/>
 </Relationships>`,
-  "xl/workbook.xml": `<workbook xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main" xmlns:r="http://schemas.openxmlformats.org/officeDocument/2006/relationships">
+  "xl/workbook.xml": `<workbook xmlns="${MAIN}" xmlns:r="${LINKS}">
 <sheets><sheet name="Rows" sheetId="1" r:id="rId1"/></sheets>
 </workbook>`,
-  "xl/styles.xml": `<styleSheet xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main">
+  "xl/styles.xml": `<styleSheet xmlns="${MAIN}">
 <fonts count="1"><font><sz val="11"/><name val="Calibri"/></font></fonts>
 <fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills>
 <borders count="1"><border/></borders>
@@ -50,7 +54,7 @@ const PARTS = {
 <cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles>
 </styleSheet>`,
 };
-const SHEET_START = `<worksheet xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main">
+const SHEET_START = `<worksheet xmlns="${MAIN}">
 <sheetFormatPr defaultColWidth="22" defaultRowHeight="15"/><sheetData>`;
 
 /** @param {string} text */

@@ -171,7 +171,7 @@ fn wrong_pages_and_cursors_are_refused() {
     refused(Search { radius: Some(0.5), ..asked.clone() }, other);
     refused(Search { inner_radius: Some(0.5), ..asked.clone() }, other);
     refused(Search { cursor: Some(vec![3, 1]), ..asked }, "not one that a search returned");
-    refused(Search { offset: 1, ..first.clone() }, "offset 1 of a walk in pages");
+    refused(Search { offset: 1, ..first.clone() }, "cannot have offset 1");
     let group_by = Some(GroupHits { column: "shuffled".into(), size: 1 });
     refused(Search { group_by, ..first.clone() }, "cannot have groups");
     let two = VectorInput::Floats(vec![0.5; 2 * DIM]);
