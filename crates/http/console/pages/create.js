@@ -47,7 +47,7 @@ function Form({ file, found, isReading }) {
   const named = (/** @type {RegExp} */ kind) => columns.filter(({ name, type }) => name && kind.test(type)).map(({ name }) => name);
   const source = longestText(columns);
   // An endpoint may cost money, so only a model that the server runs is chosen unasked.
-  const own = source && named(/^vector/).length === 0 && models.data?.models.find(({ tokens_max }) => tokens_max);
+  const own = source && named(/^vector/).length === 0 && models.data?.models.find(({ tokensMax }) => tokensMax);
   /** @type {Record<string, string>} */
   const settings = { model: own ? own.name : "", source, ...chosen };
   /** @param {string} key */
