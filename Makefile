@@ -166,7 +166,7 @@ demo: ## Starts a server, loads real data, searches it, cleans up
 ifneq ($(wildcard $(VICINAL)),)
 	cargo build --release --workspace --bins --locked
 	$(VICINAL) demo $(DEMO_FLAGS)
-else ifneq ($(wildcard $(TARGET_DIR)/debug/deps/e2e-* $(TARGET_DIR)/debug/libvicinal_python.*),)
+else ifneq ($(wildcard $(TARGET_DIR)/debug/build/vicinal/*/out/e2e-* $(TARGET_DIR)/debug/libvicinal_python.*),)
 	$(BUILD) --bin vicinal
 	$(TESTED) demo $(DEMO_FLAGS)
 else

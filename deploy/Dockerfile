@@ -7,10 +7,10 @@
 # VICINAL_SERVER__INSECURE itself. With VICINAL_AUTH__REQUIRED=always instead, the first
 # start writes an admin key to /data/admin.key. See docs/access.md.
 
-FROM rust:1.95.0-slim-bookworm AS build
+FROM rust:1.100.1-slim-bookworm AS build
 WORKDIR /src
 # The image's own toolchain, without the components that only development needs.
-ENV RUSTUP_TOOLCHAIN=1.95.0
+ENV RUSTUP_TOOLCHAIN=1.100.1
 COPY deploy/install-deps.sh deploy/
 RUN deploy/install-deps.sh
 COPY Cargo.toml Cargo.lock clippy.toml ./

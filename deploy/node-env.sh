@@ -13,11 +13,11 @@ exec 8<deploy/node-env.sh
 flock 8 # several checks share Node and a folder
 
 own=
-if ! command -v npm >/dev/null || ! printf 'v20.3\n%s\n' "$(node --version)" | sort --version-sort --check=quiet; then
+if ! command -v npm >/dev/null || ! printf 'v26\n%s\n' "$(node --version)" | sort --version-sort --check=quiet; then
     home=$target/node
     if [[ ! -x $home/bin/npm ]]; then
-        command -v micromamba >/dev/null || { echo 'install Node 20.3 or later with npm, or micromamba' >&2; exit 1; }
-        micromamba create --yes --quiet --prefix "$home" --override-channels --channel conda-forge 'nodejs=22' >&2
+        command -v micromamba >/dev/null || { echo 'install Node 26 or later with npm, or micromamba' >&2; exit 1; }
+        micromamba create --yes --quiet --prefix "$home" --override-channels --channel conda-forge 'nodejs=26' >&2
     fi
     own=:$home/bin
     PATH=$home/bin:$PATH

@@ -1,7 +1,5 @@
 //! Runs many seeds, and reports on them.
 
-#![expect(clippy::print_stdout, reason = "progress and counts are for the person who runs it")]
-
 use crate::{Trace, known};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::{NonZeroU64, NonZeroUsize};

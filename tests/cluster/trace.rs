@@ -28,7 +28,6 @@ impl Trace {
     }
 
     /// Adds a line to the hash, and prints it if that was asked for.
-    #[expect(clippy::print_stdout, reason = "the trace is for a person who debugs a seed")]
     pub fn note(&mut self, line: fmt::Arguments<'_>) {
         self.line.clear();
         self.line.write_fmt(line).expect("a string takes any text");

@@ -4,8 +4,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 
 const COPIES = [
-  ["preact.js", "preact", "dist/preact.module.js"],
-  ["hooks.js", "preact", "hooks/dist/hooks.module.js"],
+  ["preact.js", "preact", "dist/preact.mjs"],
+  ["hooks.js", "preact", "hooks/dist/hooks.mjs"],
   ["htm.js", "htm", "dist/htm.module.js"],
   ["marked.js", "marked", "lib/marked.esm.js"],
 ];

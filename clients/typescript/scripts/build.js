@@ -26,7 +26,7 @@ try {
   process.exit(1);
 }
 
-// The same as CommonJS, for Jest and for versions of Node that cannot require ESM.
+// The same as CommonJS, for Jest, which cannot require ESM.
 buildSync({ entryPoints: ["dist/index.js"], outdir: "dist/cjs", bundle: true, format: "cjs" });
 writeFileSync("dist/cjs/package.json", '{"type": "commonjs"}\n');
 for (const name of readdirSync("dist")) {

@@ -8,7 +8,7 @@ export class Parts {
 
   /** `sizes` has the characters of each item. `send` gets the items from `start` to before `end`. */
   async send(sizes: number[], send: (start: number, end: number) => Promise<void>): Promise<void> {
-    for (let start = 0; start < sizes.length; ) {
+    for (let start = 0; start < sizes.length;) {
       let [end, size] = [start, 0];
       do size += sizes[end++] ?? 0;
       while (end < sizes.length && size + (sizes[end] ?? 0) <= this.#characters);

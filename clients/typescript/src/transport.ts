@@ -117,7 +117,7 @@ export class Transport {
     const fixed = headersOf(request, timeoutMs, options.traceparent);
     const count = this.addresses.length;
     let [place, lateCount, isInDoubt] = [this.#current, 0, false];
-    for (let [round, tried] = [0, 0]; ; ) {
+    for (let [round, tried] = [0, 0]; ;) {
       if (signal?.aborted) throw Object.assign(canceled(signal), { mayBeApplied: isInDoubt });
       const address = this.addresses[place] as string;
       const credentials = await this.#credentials().catch((error: VicinalError) => {

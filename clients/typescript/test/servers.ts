@@ -49,7 +49,7 @@ export async function serve(settings = {}, flags: string[] = [], token = ""): Pr
   };
   let log = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (part) => (log += part));
-  for (const end = Date.now() + PATIENCE_MS; Date.now() < end && child.exitCode === null; ) {
+  for (const end = Date.now() + PATIENCE_MS; Date.now() < end && child.exitCode === null;) {
     const [, grpc, http] = / serves (\S+) \(gRPC\) and (\S+) \(HTTP\)/.exec(log) ?? [];
     if (grpc && http && (await fetch(`http://${http}/readyz`)).ok) return { grpc, http, stop };
     await sleep(50);

@@ -13,8 +13,8 @@ use crate::proto;
 use crate::retry::{Listener, ModelWaits, Retry, RetryBudget};
 use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -564,7 +564,7 @@ impl ClientBuilder {
             retry_budget: RetryBudget::default(),
             listener: self.listener,
             model_waits: self.model_waits,
-            random: Mutex::new(SmallRng::from_os_rng()),
+            random: Mutex::new(rand::make_rng()),
             session: Mutex::default(),
         });
         let Self { database, timeout, consistency, balance, .. } = self;

@@ -82,7 +82,7 @@ impl RetryBudget {
     const BURST: u32 = 100;
 
     pub(crate) fn note_answer(&self) {
-        let _is_full = self.spent.fetch_update(Relaxed, Relaxed, |spent| spent.checked_sub(1));
+        let _is_full = self.spent.try_update(Relaxed, Relaxed, |spent| spent.checked_sub(1));
     }
 
     /// Says whether a failure may be retried, and counts that.
@@ -91,7 +91,7 @@ impl RetryBudget {
             failure.reason == Reason::Overloaded && failure.error.code() == Code::ResourceExhausted;
         let most = Self::BURST * Self::CALLS_PER_RETRY;
         let spend = |spent| Some(spent + Self::CALLS_PER_RETRY).filter(|spent| *spent <= most);
-        !is_overload || self.spent.fetch_update(Relaxed, Relaxed, spend).is_ok()
+        !is_overload || self.spent.try_update(Relaxed, Relaxed, spend).is_ok()
     }
 }
 

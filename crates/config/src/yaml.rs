@@ -47,7 +47,9 @@ fn utf8(file: Vec<u8>) -> Result<String, String> {
 pub fn parse_yaml<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     let mut text = text.to_owned();
     loop {
-        let error = match serde_saphyr::from_str(&text) {
+        // Templates often put every value in quotes, also numbers.
+        let options = serde_saphyr::options! { coerce_quoted_scalars: true };
+        let error = match serde_saphyr::from_str_with_options(&text, options) {
             Ok(value) => return Ok(value),
             Err(error) => error,
         };
@@ -182,6 +184,14 @@ mod tests {
         assert_eq!(parse_yaml::<Metric>("Cosine"), Ok(Metric::Cosine));
         let reason = parse_yaml::<IndexSpec>("m: 8\nkind: hnsv\n").expect_err("no kind");
         assert!(reason.contains("line 2") && reason.contains("`hnsv`"), "{reason}");
+    }
+
+    #[test]
+    fn numbers_and_booleans_may_be_quoted() {
+        let read = |text| parse_yaml::<crate::Config>(text).expect("settings");
+        let quoted =
+            read("search: { threads: \"3\", numa: 'false' }\nindex: { min_recall: '0.5' }");
+        assert_eq!(quoted, read("search: { threads: 3, numa: false }\nindex: { min_recall: 0.5 }"));
     }
 
     #[test]

@@ -113,7 +113,7 @@ impl Folder {
         let kind = Kind::of(path).ok_or_else(|| {
             ListError::at(path, "it is no Markdown, text, HTML, PDF or Word file by its ending")
         })?;
-        let parent = path.parent().filter(|it| *it != "").unwrap_or(".".as_ref());
+        let parent = path.parent().filter(|it| !it.is_empty()).unwrap_or(".".as_ref());
         let real = parent.canonicalize().map_err(|error| ListError::at(parent, error))?;
         let name = prefix.map_or_else(|| name_of(parent, &real), str::to_owned);
         let own = format!("{name}/{}", path.file_name().unwrap_or_default().to_string_lossy());

@@ -80,7 +80,7 @@ impl Requests {
     pub(crate) fn refusals(&self, rpc: Rpc) -> [Counter; 2] {
         let entry = self.entry(rpc, None, &|_, _| true);
         [&entry.requests, &entry.errors[Code::ResourceExhausted as usize]]
-            .map(|count| Counter::from_arc(Arc::clone(count)))
+            .map(|count| Counter::from_arc(Arc::<AtomicU64>::clone(count)))
     }
 
     /// Adds the metrics of all requests so far.

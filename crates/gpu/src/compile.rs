@@ -122,7 +122,7 @@ impl Program {
     fn log(&self) -> String {
         // SAFETY: the program lives until `self` is dropped.
         let Ok(log) = (unsafe { result::get_program_log(self.0) }) else { return String::new() };
-        let bytes: Vec<u8> = log.iter().map(|letter| letter.to_ne_bytes()[0]).collect();
+        let bytes: Vec<u8> = log.iter().map(|letter| letter.to_le_bytes()[0]).collect();
         let text = CStr::from_bytes_until_nul(&bytes);
         text.map(|text| text.to_string_lossy().trim_end().to_owned()).unwrap_or_default()
     }
@@ -141,7 +141,7 @@ impl Program {
     fn portable(&self) -> Result<Vec<u8>, result::NvrtcError> {
         // SAFETY: the program lives until `self` is dropped.
         let letters = unsafe { result::get_ptx(self.0)? };
-        let bytes = letters.iter().map(|letter| letter.to_ne_bytes()[0]);
+        let bytes = letters.iter().map(|letter| letter.to_le_bytes()[0]);
         Ok(bytes.take_while(|byte| *byte != 0).collect())
     }
 }

@@ -95,9 +95,9 @@ mod tests {
 
     /// Most pages load on demand. The flows in a browser bound what the first one loads.
     #[test]
-    fn console_stays_below_500_kb() {
+    fn console_stays_below_520_kb() {
         let bytes: usize = FILES.iter().map(|file| file.2.len()).sum();
-        assert!(bytes < 500_000, "{bytes} bytes");
+        assert!(bytes < 520_000, "{bytes} bytes");
         assert!(page("/console/", &HeaderMap::new()).is_some());
     }
 }

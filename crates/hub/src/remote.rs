@@ -45,6 +45,7 @@ impl Remote {
             .filter(|url| ["http", "https"].contains(&url.scheme()))
             .ok_or_else(|| HubError::Variable("HF_ENDPOINT is no URL with https://".to_owned()))?;
         // There is one provider per process, and it may already be installed.
+        #[expect(deprecated, reason = "see rustls in Cargo.toml")]
         let _installed = rustls::crypto::ring::default_provider().install_default();
         let client = |policy| {
             let client = Client::builder()

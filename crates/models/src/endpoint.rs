@@ -62,6 +62,7 @@ impl Endpoint {
         let key_header = HeaderName::try_from(&config.key_header)
             .map_err(|_| wrong("key_header", "is no name of a header".to_owned()))?;
         // There is one provider per process, and it may already be installed.
+        #[expect(deprecated, reason = "see rustls in Cargo.toml")]
         let _installed = rustls::crypto::ring::default_provider().install_default();
         let mut client = Client::builder()
             .no_proxy()

@@ -4,7 +4,7 @@
 
 use crate::picture::Point;
 use crate::space::{Space, narrow};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use vicinal_types::{Cancel, Stopped};
 

@@ -7,7 +7,7 @@ use crate::{axes, layout, neighbours};
 use half::{bf16, f16};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use rayon::ThreadPool;
 use vicinal_types::{Cancel, ElementType, Metric, Stopped, VectorType};
 

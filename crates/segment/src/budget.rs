@@ -181,7 +181,7 @@ impl MemoryBudget {
         let mut left = bytes;
         for counter in [&self.since, &self.counted] {
             let take = |count: u64| Some(count.saturating_sub(left));
-            let had = counter.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+            let had = counter.try_update(Ordering::Relaxed, Ordering::Relaxed, take);
             left = left.saturating_sub(had.unwrap_or(0));
         }
     }

@@ -65,7 +65,7 @@ impl HotMemory {
     ) -> Option<HotIndex> {
         let bytes = (index.hot_bytes() + beside) as u64;
         let room = |used: u64| used.checked_add(bytes).filter(|used| *used <= self.limit);
-        self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, room).ok()?;
+        self.used.try_update(Ordering::Relaxed, Ordering::Relaxed, room).ok()?;
         let copy = index.hot_copy(copied);
         let Some(index) = copy else {
             self.used.fetch_sub(bytes, Ordering::Relaxed);

@@ -126,7 +126,7 @@ impl DiskRoom {
     /// Lowers the free bytes of the last check, if there was one.
     fn use_up(&self, bytes: u64) {
         let less = |available: u64| (available < u64::MAX).then(|| available.saturating_sub(bytes));
-        let _unknown = self.available.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less);
+        let _unknown = self.available.try_update(Ordering::Relaxed, Ordering::Relaxed, less);
     }
 
     /// Gives the past no room from now on.
@@ -249,7 +249,7 @@ impl DiskRoom {
         let room = self.room(bytes, given_back);
         let fits = |all: &u64| bytes == 0 || *all <= room;
         let promise = |promised: u64| promised.checked_add(bytes).filter(fits);
-        self.promised.fetch_update(Ordering::Relaxed, Ordering::Relaxed, promise).ok()?;
+        self.promised.try_update(Ordering::Relaxed, Ordering::Relaxed, promise).ok()?;
         let lasting = bytes.saturating_sub(given_back);
         self.lasting.fetch_add(lasting, Ordering::Relaxed);
         Some(DiskShare { room: Arc::clone(self), bytes, lasting })

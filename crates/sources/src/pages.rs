@@ -15,6 +15,7 @@ pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(crate) static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
     runtime.expect("one more thread can be started")

@@ -45,6 +45,7 @@ pub(crate) fn clients(
     attempts: Option<u32>,
 ) -> Result<Pair<Arc<dyn ObjectStore>>, String> {
     // There is one provider per process, and it may already be installed.
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let all = [variables.to_vec(), connection_string::variables(url, variables)?].concat();
     let variables = all.as_slice();

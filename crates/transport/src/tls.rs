@@ -157,17 +157,16 @@ impl Tls {
             Some(authorities) => client_verifier(authorities, clients)?,
             None => WebPkiClientVerifier::no_client_auth(),
         };
-        let mut config =
-            ServerConfig::builder_with_provider(crypto::ring::default_provider().into())
-                .with_safe_default_protocol_versions()
-                .expect("ring has ciphers for both versions")
-                .with_client_cert_verifier(verifier)
-                .with_single_cert(chain, key)
-                .map_err(|error| {
-                    format!(
-                        "the private key does not match the first certificate in the file: {error}"
-                    )
-                })?;
+        #[expect(deprecated, reason = "see rustls in Cargo.toml")]
+        let provider = crypto::ring::default_provider().into();
+        let mut config = ServerConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .expect("ring has ciphers for both versions")
+            .with_client_cert_verifier(verifier)
+            .with_single_cert(chain, key)
+            .map_err(|error| {
+                format!("the private key does not match the first certificate in the file: {error}")
+            })?;
         config.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
         Ok(Self { acceptor: Arc::new(config).into(), expires_us })
     }
@@ -205,6 +204,7 @@ fn client_verifier(
     for authority in certificates("client_ca", authorities)? {
         roots.add(authority).map_err(|error| format!("`client_ca`: {error}"))?;
     }
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     let provider = crypto::ring::default_provider().into();
     let mut builder = WebPkiClientVerifier::builder_with_provider(roots.into(), provider);
     if clients == ClientCertificates::Optional {

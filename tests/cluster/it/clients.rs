@@ -5,7 +5,7 @@ use crate::copies::Proposed;
 use crate::registers::{Change, KEYS, Outcome, Write};
 use crate::time::{MILLI, millis};
 use crate::world::{Event, World};
-use rand::Rng as _;
+use rand::RngExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster::{Ack, Acked, Freshness, ProposeError};

@@ -2,7 +2,7 @@
 
 use crate::registers::{Outcome, Write};
 use crate::world::World;
-use rand::Rng as _;
+use rand::RngExt as _;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use crate::network::Weather;
 use crate::time::{HOUR, MILLI, millis};
 use crate::world::{Event, World};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use std::collections::BTreeSet;
 use vicinal_cluster::Origin;
@@ -94,7 +94,7 @@ impl Mix {
     pub(crate) fn draw(rng: &mut rand::rngs::SmallRng) -> Self {
         let count = rng.random_range(3..=FAULTS.len());
         Self {
-            faults: FAULTS.choose_multiple(rng, count).copied().collect(),
+            faults: FAULTS.sample(rng, count).copied().collect(),
             gap_ms: rng.random_range(500..4_000),
             bad_moment_share: [0.0, 0.05, 0.25][rng.random_range(0..3)],
         }

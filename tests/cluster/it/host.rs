@@ -6,7 +6,7 @@ use crate::registers::{Registers, Shown};
 use crate::time::{CLOCK_PERCENT, Micros, NodeClock};
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,6 @@
 //! Whole clusters in one thread. Real nodes replicate a few registers, while one seed decides the
 //! network, the disks, the clocks, the crashes and the changes of members.
 
-#![expect(clippy::unwrap_used, reason = "a failed unwrap is a failed test, helpers included")]
-
 mod check;
 mod clients;
 mod copies;

@@ -3,7 +3,7 @@
 use crate::time::{Micros, millis};
 use bytes::Bytes;
 use parking_lot::Mutex;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

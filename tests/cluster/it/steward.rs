@@ -3,7 +3,7 @@
 use crate::host::Duty;
 use crate::time::millis;
 use crate::world::{Event, World};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use vicinal_cluster::MemberChange;
 use vicinal_storage::{Member, Members};

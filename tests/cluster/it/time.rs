@@ -1,6 +1,6 @@
 //! The simulation's time, and the clocks that nodes read.
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use vicinal_cluster::{Incarnation, MemberChange, NodeThread, Origin};
@@ -233,7 +233,7 @@ impl<'a> World<'a> {
             };
         }
         let nodes = self.nodes();
-        let nodes = nodes.choose_multiple(&mut self.rng, count);
+        let nodes = nodes.sample(&mut self.rng, count);
         let voter =
             |(number, node): (u64, &NodeId)| Member { replica: ReplicaId(number), node: *node };
         let voters: Vec<_> = numbers.into_iter().zip(nodes).map(voter).collect();

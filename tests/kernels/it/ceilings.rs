@@ -2,7 +2,7 @@
 
 use crate::data::rng;
 use crate::run::{address, address_mut, launch};
-use rand::Rng;
+use rand::RngExt as _;
 use vicinal_gpu::{BLOCK_THREADS, Element, MultiplyArgs, ReadArgs, ceiling_multiply, ceiling_read};
 use vicinal_kernels::facts;
 

@@ -3,7 +3,7 @@
 
 use crate::data::{Stored, rng};
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt as _;
 use vicinal_gpu::{Cuda, Devices, Listed, NoDevices};
 use vicinal_index::{
     Accelerator, AcceleratorError, Batch, Candidates, Faults, Neighbor, SimulatedAccelerator, TopK,

@@ -2,7 +2,7 @@
 
 use half::{bf16, f16};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt as _, SeedableRng};
 use vicinal_distance::{Comparer, Isa, Kernels, available};
 use vicinal_gpu::Element;
 use vicinal_types::{ElementType, Metric, VectorType};

@@ -2,7 +2,7 @@
 
 use crate::data::{ELEMENTS, Stored, comparer, rng, tolerance};
 use crate::run::{FlatRun, NONE, address, address_mut, launch, unranked};
-use rand::Rng;
+use rand::RngExt as _;
 use vicinal_gpu::{SelectArgs, select};
 use vicinal_types::{ElementType, Metric, VectorType};
 

@@ -3,7 +3,7 @@
 
 use crate::data::{Stored, rng};
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt as _;
 use vicinal_gpu::Devices;
 use vicinal_index::{
     Accelerator as _, AcceleratorError, Batch, Clustering, DeviceWorkError, Index, IndexParams,

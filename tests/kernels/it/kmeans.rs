@@ -2,7 +2,7 @@
 
 use crate::data::rng;
 use crate::run::{address, address_mut, launch, unranked};
-use rand::Rng;
+use rand::RngExt as _;
 use vicinal_gpu::{AssignArgs, MeansArgs, assign, means};
 
 struct Sample {

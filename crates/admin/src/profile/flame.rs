@@ -58,7 +58,7 @@ struct Drawing {
 pub(super) fn svg(title: &str, stacks: &[Stack<'_>], measure: Measure) -> String {
     let mut root = Frame::default();
     for stack in stacks {
-        let thread = Some((stack.thread, false)).filter(|_| !stack.thread.is_empty());
+        let thread = (!stack.thread.is_empty()).then_some((stack.thread, false));
         let mut frame = &mut root;
         frame.value += stack.value;
         let functions = without_plumbing(&stack.functions).into_iter().map(|name| (name, true));

@@ -71,7 +71,7 @@ fn clustered(kind: VectorType, rows: u32, seed: u64) -> Result<Vectors, Failure>
     let mut bytes = vec![0; rows as usize * row_bytes];
     bytes.par_chunks_mut(row_bytes).enumerate().for_each(|(row, bytes)| {
         let center = xxh3_64_with_seed(&row.to_le_bytes(), seed) % CENTERS;
-        for (at, element) in bytes.chunks_exact_mut(4).enumerate() {
+        for (at, element) in bytes.as_chunks_mut::<4>().0.iter_mut().enumerate() {
             let place = |row: u64| (row * kind.dim() as u64 + at as u64).to_le_bytes();
             let center = float(xxh3_64_with_seed(&place(center), 0));
             let noise = float(xxh3_64_with_seed(&place(row as u64), seed));

@@ -2,7 +2,7 @@
 
 use super::data::Source;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use vicinal_files::Matrix;
 
 /// Enough for a graph, and few enough to build it in seconds.

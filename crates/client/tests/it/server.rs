@@ -52,7 +52,7 @@ impl Script {
 
     fn next_failure(&self) -> Option<Status> {
         let spent = |left: usize| left.checked_sub(1);
-        let failed = self.failures.fetch_update(Ordering::SeqCst, Ordering::SeqCst, spent).is_ok();
+        let failed = self.failures.try_update(Ordering::SeqCst, Ordering::SeqCst, spent).is_ok();
         self.failure.clone().filter(|_| failed)
     }
 }

@@ -61,7 +61,7 @@ impl WaitingScans {
 
     fn note_pass(&self, has_company: bool) {
         let next = |left: u32| if has_company { LONE_SCANS_MAX } else { left - 1 };
-        let _is_calm = self.crowd.fetch_update(Relaxed, Relaxed, |of| (of > 0).then(|| next(of)));
+        let _is_calm = self.crowd.try_update(Relaxed, Relaxed, |of| (of > 0).then(|| next(of)));
     }
 
     fn add(&self, scan: Scan) -> u64 {

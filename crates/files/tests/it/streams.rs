@@ -2,7 +2,7 @@
 
 use crate::outcome::{file, import, read, text};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::io::{Cursor, Read as _};
 use std::path::Path;
 use vicinal_client::Rows;

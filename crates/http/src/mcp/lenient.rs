@@ -4,8 +4,8 @@ use super::inside::{Inside, ToolError};
 use crate::json::{Entries, KEYS_MAX, Raw, entries, is_null, items, raw, read};
 use crate::rows::{Types, integer};
 use crate::short::Target;
-use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::rngs::{SmallRng, SysRng};
+use rand::{RngExt as _, SeedableRng as _};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::borrow::Cow;
@@ -62,7 +62,7 @@ pub(super) async fn complete(
     }
     let got = inside.ask("get", target, br#"{"ids": [], "columns": ["**"]}"#.into()).await?;
     let Got { types } = serde_json::from_slice(&got).expect("this door wrote it");
-    let mut random = SmallRng::try_from_os_rng().map_err(|error| error.to_string())?;
+    let mut random = SmallRng::try_from_rng(&mut SysRng).map_err(|error| error.to_string())?;
     let mut text = String::from("[");
     for (at, row) in all.into_iter().enumerate() {
         let row = entries(row, KEYS_MAX).map_err(|reason| format!("rows[{at}]: {reason}"))?;

@@ -3,7 +3,7 @@
 use super::*;
 use bytes::Bytes;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::Arc;
 use vicinal_types::{Metric, Spread, SystemClock, VectorType};
 

@@ -146,7 +146,7 @@ fn vectors(data: &vector_field::Data, dim: usize) -> Printed<'_> {
                 .map(|row| json(&Vec::from_iter(row.iter().map(|byte| byte.cast_signed())))),
         ),
         Data::SparseFloatVector(all) => Box::new(all.contents.iter().map(|row| {
-            let pairs = row.as_chunks().0.chunks_exact(2);
+            let pairs = row.as_chunks().0.as_chunks::<2>().0.iter();
             json(&BTreeMap::from_iter(
                 pairs.map(|pair| (u32::from_le_bytes(pair[0]), f32::from_le_bytes(pair[1]))),
             ))

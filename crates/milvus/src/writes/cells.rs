@@ -208,7 +208,8 @@ impl Cells {
 /// The indexes and values of a sparse vector.
 pub(super) fn pairs(row: &[u8]) -> impl Iterator<Item = (u32, f32)> {
     let (halves, _) = row.as_chunks::<{ PAIR_BYTES / 2 }>();
-    halves.chunks_exact(2).map(|pair| (u32::from_le_bytes(pair[0]), f32::from_le_bytes(pair[1])))
+    let (pairs, _) = halves.as_chunks();
+    pairs.iter().map(|[index, value]| (u32::from_le_bytes(*index), f32::from_le_bytes(*value)))
 }
 
 fn picked<T: Clone>(values: &[T], places: &[Option<usize>], filler: &T) -> Vec<T> {

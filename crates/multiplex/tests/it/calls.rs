@@ -3,7 +3,7 @@
 use crate::echo::{CALLS_MAX, Echo, GET, call, framed, long, request};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;

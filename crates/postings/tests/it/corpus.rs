@@ -1,6 +1,6 @@
 //! Made-up rows of words, and what they should answer. A word is a number, and low ones are common.
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use vicinal_postings::{Postings, Scored, Search, TextBuilder, TextQuery, Way};
 use vicinal_text::Analyser;

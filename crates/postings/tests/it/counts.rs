@@ -2,7 +2,7 @@
 
 use crate::corpus::{build, rows, text, words};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::Arc;
 use vicinal_postings::Counts;
 use vicinal_text::{Analyser, Query};

@@ -3,7 +3,7 @@
 use crate::corpus::{self, Row, rows, words};
 use crate::sparse;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 use vicinal_postings::{Part, Postings, SparseVector};
 use vicinal_types::Cancel;

@@ -2,7 +2,7 @@
 
 use crate::corpus::{self, hits, some_rows};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::Arc;
 use vicinal_postings::{Asked, Bm25, Postings, Scored, Search, TextBuilder, TextQuery};
 use vicinal_text::{Analyser, Query, Reading};

@@ -2,7 +2,7 @@
 
 use crate::corpus::{Row, WAYS, build, check_best, hits, rows, some_rows, text, words};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 use vicinal_postings::{Bm25, Postings, Scored, Search, Statistics, TextQuery, Way};
 use vicinal_text::{Analyser, Query};

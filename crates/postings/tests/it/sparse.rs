@@ -2,7 +2,7 @@
 
 use crate::corpus::{WAYS, check_best, reopened, some_rows, words};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 use vicinal_postings::{Postings, Search, SparseBuilder, SparseError, SparseVector};
 use vicinal_types::Cancel;

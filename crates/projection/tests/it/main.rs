@@ -2,7 +2,7 @@
 
 use half::{bf16, f16};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 use vicinal_distance::{Comparer, kernels};
 use vicinal_projection::{Picture, Point, Sample};

@@ -7,7 +7,7 @@ use arrow_array::builder::{
 use arrow_array::{Array, ArrayRef, ListArray};
 use arrow_buffer::{NullBuffer, OffsetBuffer};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt as _, SeedableRng};
 use std::sync::Arc;
 use vicinal_filter::{ColumnRef, Columns, Expression, Filter, Parameters};
 use vicinal_scalar::Kind;

@@ -201,6 +201,7 @@ fn with_tls(
 
 fn http_client(has_tls: bool, authority: Option<String>) -> Result<reqwest::Client, String> {
     // There is one provider per process, and it may already be installed.
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let client = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none());
     let own =

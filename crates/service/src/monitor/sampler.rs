@@ -29,7 +29,7 @@ struct Counters {
 impl Monitor {
     pub(super) async fn keep_sampling(self: Arc<Self>) {
         let mut before = self.counters();
-        for second in 1_u64.. {
+        for second in 1..u64::MAX {
             // A little after each whole second, so that the windows of all nodes line up.
             let into_us = self.local.clock.unix_micros() % 1_000_000;
             let pause = Duration::from_micros(1_001_000 - into_us);

@@ -33,7 +33,7 @@ impl CommandClock {
         let wall_micros = self.clock.unix_micros();
         let after = |last: u64| wall_micros.max(last.max(applied_micros).saturating_add(1));
         let last =
-            self.last.fetch_update(Ordering::AcqRel, Ordering::Acquire, |last| Some(after(last)));
+            self.last.try_update(Ordering::AcqRel, Ordering::Acquire, |last| Some(after(last)));
         let (Ok(last) | Err(last)) = last;
         CommandTime { wall_micros, order_micros: after(last) }
     }

@@ -363,7 +363,7 @@ pub(super) fn decode_members(bytes: &[u8]) -> Option<Members> {
     if lists.len() != count * MEMBER_BYTES {
         return None;
     }
-    let mut all = lists.chunks_exact(MEMBER_BYTES).map(|one| Member {
+    let mut all = lists.as_chunks::<MEMBER_BYTES>().0.iter().map(|one| Member {
         replica: ReplicaId(get_u64(one, MEMBER_REPLICA)),
         node: NodeId(get_u64(one, MEMBER_NODE)),
     });

@@ -3,7 +3,7 @@
 use crate::queries::shown;
 use crate::speaking;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use vicinal_text::{Accents, Analyser, Lexicon, Query, QueryError, Reading, Rules, Split, Verdict};
 use vicinal_types::{Synonym, WordLists};
 

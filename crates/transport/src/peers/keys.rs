@@ -132,7 +132,9 @@ impl Mutual {
         let (root, certificate) = issue(authority, subject)?;
         let mut roots = RootCertStore::empty();
         roots.add(root)?;
-        let (roots, provider) = (Arc::new(roots), Arc::new(crypto::ring::default_provider()));
+        let roots = Arc::new(roots);
+        #[expect(deprecated, reason = "see rustls in Cargo.toml")]
+        let provider = Arc::new(crypto::ring::default_provider());
         let time: Arc<dyn TimeProvider> = Arc::new(Time(Arc::clone(clock)));
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider));

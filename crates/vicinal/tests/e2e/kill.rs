@@ -12,7 +12,7 @@ use crate::message::{collections_stub, scalar_column, vector_column};
 use crate::process::Setup;
 use aim::{Aim, Watch};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tonic::transport::Channel;

@@ -5,7 +5,7 @@ use crate::host::Process;
 use crate::network::Way;
 use crate::time::{CLOCK_PERCENT, MILLI, Micros, millis};
 use bytes::Bytes;
-use rand::Rng as _;
+use rand::RngExt as _;
 use vicinal_cluster::{Ballot, Body, Frame, GroupStatus, NodeThread, ReceiveError};
 use vicinal_storage::Members;
 use vicinal_types::{GroupId, NodeId};

@@ -6,7 +6,7 @@ use crate::interrupt::Interrupt;
 use crate::load::{Args, Queries, filters};
 use crate::made::Maker;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -83,7 +83,7 @@ impl Mix {
             }
             None => (None, Maker::new(kind)),
         };
-        let (mut random, maker) = (SmallRng::from_os_rng(), Arc::new(maker));
+        let (mut random, maker) = (rand::make_rng::<SmallRng>(), Arc::new(maker));
         let timeout_ms = u32::try_from(scenario.timeout.as_millis()).unwrap_or(u32::MAX);
         let (mut entries, mut weights) = (Vec::new(), 0);
         for operation in scenario.mix.iter().filter(|operation| operation.weight() > 0) {

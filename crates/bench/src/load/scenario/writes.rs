@@ -1,7 +1,7 @@
 //! The rows that a scenario writes, and their ids.
 
 use crate::made::Maker;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use std::sync::Arc;
 use vicinal_client::proto::{DescribeCollectionResponse, IdType};

@@ -8,7 +8,7 @@ use crate::fixture::{NAME, after_crash, engine, flush, open, rows, spec};
 use crate::segments::snapshot::{named, restore, take};
 use model::{METRICS, Model, QUERY, change, changeable, hits, score, with_type};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_engine::{ApplyMode, Engine, Search, Write};

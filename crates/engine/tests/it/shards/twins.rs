@@ -9,7 +9,7 @@ use answers::answers;
 use arrow_array::{ArrayRef, Int64Array, StringArray};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{

@@ -5,7 +5,7 @@ use crate::crash::driver::Driver;
 use crate::crash::step::{Step, Stop};
 use crate::crash::world::World;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;

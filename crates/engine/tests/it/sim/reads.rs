@@ -29,7 +29,7 @@ impl Reads<'_> {
         assert_eq!(self.rows(&got)?, Vec::from_iter(there), "the get of {ids:?}");
 
         let query = vector(draw.below(IDS), draw.below(FORMS));
-        self.check_exact(query, Some(&filter).filter(|_| draw.one_in(2)))?;
+        self.check_exact(query, draw.one_in(2).then_some(&filter))?;
         let search = Search::new(VectorInput::Floats(query.to_vec()), 2);
         Ok(self.search(Search { effort: Effort::Candidates(2), ..search })?.1)
     }

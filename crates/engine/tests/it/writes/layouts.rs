@@ -10,7 +10,7 @@ mod sizes;
 
 use commands::Declared;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use replica::{Entry, Replica};
 use std::ops::Range;
 use vicinal_shard::command::format;

@@ -5,7 +5,7 @@ use crate::cluster::rig::until;
 use crate::fixture::{NAME, engine, open, options, rows, spec};
 use arrow_array::StringArray;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use vicinal_engine::{Engine, EngineOptions, RowFilter, Write};

@@ -54,7 +54,7 @@ pub(in crate::formats) fn open(
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "HDF5's types are a foreign set")]
 fn item(dataset: &Dataset, datatype: &Datatype, shape: Shape) -> Result<Item> {
-    let is_half = matches!(datatype, Datatype::FloatingPoint { size: 2, layout, .. } if layout.exponent_size == 5);
+    let is_half = matches!(datatype, Datatype::FloatingPoint(float) if float.size().get() == 2 && float.layout().exponent_size() == 5);
     Ok(match dataset.dtype().map_err(unread)? {
         _ if is_half => Item::Number(NumberType::F16),
         DType::F32 => Item::Number(NumberType::F32),
@@ -82,15 +82,20 @@ fn item(dataset: &Dataset, datatype: &Datatype, shape: Shape) -> Result<Item> {
     })
 }
 
+#[expect(clippy::wildcard_enum_match_arm, reason = "HDF5's types are a foreign set")]
+fn byte_order(datatype: &Datatype) -> Option<DatatypeByteOrder> {
+    match datatype {
+        Datatype::FloatingPoint(float) => Some(float.byte_order()),
+        Datatype::FixedPoint(integer) => Some(integer.byte_order()),
+        _ => None,
+    }
+}
+
 fn array(name: &str, dataset: Dataset) -> Result<Array> {
     let shape = Shape::new(&dataset.shape().map_err(unread)?)?;
     let datatype = dataset.datatype().map_err(unread)?;
     let item = item(&dataset, &datatype, shape)?;
-    let is_big_endian = matches!(
-        datatype,
-        Datatype::FloatingPoint { byte_order: DatatypeByteOrder::BigEndian, .. }
-            | Datatype::FixedPoint { byte_order: DatatypeByteOrder::BigEndian, .. }
-    );
+    let is_big_endian = byte_order(&datatype) == Some(DatatypeByteOrder::BigEndian);
     let shown_name = shown(name);
     let read = move |rows: Range<u64>| -> Result<Block> {
         let unread = |error| FileError(format!("array {shown_name}: {}", unread(error)));

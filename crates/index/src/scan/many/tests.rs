@@ -29,7 +29,7 @@ fn element_bytes(element: ElementType, values: &[f32]) -> Vec<u8> {
         }
         ElementType::I8 | ElementType::U8 => values.iter().map(byte).collect(),
         ElementType::Binary => {
-            let rows = values.chunks_exact(DIM as usize);
+            let rows = values.as_chunks::<{ DIM as usize }>().0.iter();
             rows.flat_map(|row| row.iter().take(DIM.div_ceil(8) as usize).map(byte)).collect()
         }
     }
@@ -50,7 +50,7 @@ fn values(rows: u32, seed: u64) -> Vec<f32> {
 fn vectors(kind: VectorType, values: &[f32]) -> Vectors {
     let mut values = values.to_vec();
     if kind.metric() == Metric::Cosine {
-        for row in values.chunks_exact_mut(DIM as usize) {
+        for row in values.as_chunks_mut::<{ DIM as usize }>().0 {
             let length = row.iter().map(|value| value * value).sum::<f32>().sqrt();
             row.iter_mut().for_each(|value| *value /= length);
         }

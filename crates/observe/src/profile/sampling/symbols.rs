@@ -81,7 +81,7 @@ fn look_up(
     let segments = read(file, number(&header[32..40]), count(56) * SEGMENT_BYTES)?;
     let sections = read(file, number(&header[40..48]), count(60) * SECTION_BYTES)?;
     let shift = shift(&segments, mapping).ok_or_else(|| invalid("no segment has the code"))?;
-    let sections = || sections.chunks_exact(SECTION_BYTES);
+    let sections = || sections.as_chunks::<SECTION_BYTES>().0.iter();
     let of_kind = |kind| sections().find(|section| number(&section[4..8]) == kind);
     let table = of_kind(ALL_SYMBOLS).or_else(|| of_kind(EXPORTED_SYMBOLS));
     let table = table.ok_or_else(|| invalid("the file has no symbols"))?;
@@ -117,7 +117,7 @@ fn look_up(
 /// What must be added to the addresses in the file's tables to get those in memory.
 fn shift(segments: &[u8], mapping: &Mapping<'_>) -> Option<u64> {
     let mapped_end = mapping.file_offset + (mapping.addresses.end - mapping.addresses.start);
-    segments.chunks_exact(SEGMENT_BYTES).find_map(|segment| {
+    segments.as_chunks::<SEGMENT_BYTES>().0.iter().find_map(|segment| {
         let is_code = number(&segment[..4]) == LOADED_SEGMENT && segment[4] & 1 == 1;
         let (offset, address) = (number(&segment[8..16]), number(&segment[16..24]));
         let is_mapped =

@@ -4,7 +4,7 @@ use super::{Guarded, fails, on};
 use crate::cluster::eventually;
 use crate::json::Web;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;

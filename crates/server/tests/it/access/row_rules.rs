@@ -4,7 +4,7 @@
 
 use super::{Guarded, fails, on};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use vicinal_api::v1 as wire;

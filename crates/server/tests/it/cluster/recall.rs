@@ -5,7 +5,7 @@ use super::{TestCluster, eventually};
 use crate::serving::{TestServer, filter, insert, ints, nearest, packed, worded_docs};
 use crate::tenants::rows_of;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::query::Kind;

@@ -106,6 +106,7 @@ async fn an_endpoint_with_tls_must_have_a_certificate_of_the_authority() {
     let (folder, mock) = (tempfile::tempdir().unwrap(), Mock::start());
     let [own, other] =
         [(); 2].map(|()| rcgen::generate_simple_self_signed(["127.0.0.1".into()]).unwrap());
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let tls =
         rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();

@@ -340,7 +340,7 @@ impl Indexes {
         // or merges may be off, so the wait is short.
         let count = |count| (count < POSTPONED_MAX).then_some(count + 1);
         if is_rewrite_due
-            && postponed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count).is_ok()
+            && postponed.try_update(Ordering::Relaxed, Ordering::Relaxed, count).is_ok()
         {
             return;
         }

@@ -72,6 +72,7 @@ pub(super) async fn secure(
 }
 
 fn config(settings: &Settings, identity: Arc<Identity>) -> Result<ClientConfig> {
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     let provider = Arc::new(crypto::ring::default_provider());
     let verifier = Verifier {
         trust: trust(settings)?,

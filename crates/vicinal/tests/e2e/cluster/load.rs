@@ -6,7 +6,7 @@
 use super::rig::{COLLECTION, DIM, Ledger, Rig, forms, patiently};
 use crate::message::{column, ids, int_values, packed, rows_stub};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};

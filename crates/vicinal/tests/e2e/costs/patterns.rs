@@ -3,7 +3,7 @@
 use super::Small;
 use crate::process::until;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::json;
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use crate::process::Server;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use vicinal_client::{
     CollectionSpec, ColumnIndex, ColumnSpec, ElementType, IdType, Ids, IndexKind, IndexSpec,
     Metric, Rows, ScalarType, ScalarValue, Scalars, SegmentLimits, VectorSpec, VectorType, Vectors,

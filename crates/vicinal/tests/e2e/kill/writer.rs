@@ -3,7 +3,7 @@
 use crate::message::{column, ids, int_values, packed, rows_stub, strings};
 use rand::rngs::SmallRng;
 use rand::seq::index::sample;
-use rand::{Rng as _, RngCore as _};
+use rand::{Rng as _, RngExt as _};
 use std::collections::BTreeMap;
 use std::error::Error as _;
 use std::ops::Range;

@@ -3,7 +3,7 @@
 use crate::blocking::Blocking as _;
 use crate::fixture::{DIM, NAME, filter, rows, spec, vector};
 use crate::segments::export::{begin, pages};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use std::collections::BTreeMap;
 use std::ops::Range;

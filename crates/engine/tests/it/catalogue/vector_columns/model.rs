@@ -3,7 +3,7 @@
 use crate::blocking::Blocking as _;
 use crate::fixture::{DIM, NAME, filter, hit_ids, rows, vector};
 use crate::segments::export::{begin, pages};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use std::collections::BTreeMap;
 use vicinal_engine::{Engine, GroupHits, Search, Selection, Update, Write};

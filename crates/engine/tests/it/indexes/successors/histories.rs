@@ -30,7 +30,7 @@ impl Run {
         let count =
             *[1, 20, 20, 300, all.len() / 4, all.len()].choose(&mut self.random).expect("six");
         let among = if self.random.random_ratio(1, 4) { &all[..all.len().min(50)] } else { &all };
-        among.choose_multiple(&mut self.random, count).copied().collect()
+        among.sample(&mut self.random, count).copied().collect()
     }
 
     fn step(mut self) -> Self {

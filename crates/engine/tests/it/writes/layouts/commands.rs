@@ -3,7 +3,7 @@
 use crate::fixture::{DIM, rows, spec, vector};
 use arrow_array::{ArrayRef, Int64Array};
 use bytes::Bytes;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use std::sync::Arc;

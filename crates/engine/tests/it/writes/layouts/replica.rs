@@ -1,7 +1,7 @@
 //! One shard without a node around it. The test is its log.
 
 use super::commands::{COLLECTION, Declared, IDS};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use std::fmt::Debug;
 use std::path::PathBuf;

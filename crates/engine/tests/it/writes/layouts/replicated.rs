@@ -5,7 +5,7 @@ use super::group::{Group, Node};
 use crate::fixture::rows;
 use crate::sim::warnings::Expected;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vicinal_planner::Writes;

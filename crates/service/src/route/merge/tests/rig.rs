@@ -4,7 +4,7 @@ use crate::convert::{self, Asked, Found, Inquiry};
 use arrow_array::{ArrayRef, BooleanArray, Float64Array, Int64Array, ListArray, StringArray};
 use arrow_buffer::{NullBuffer, OffsetBuffer};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use vicinal_api::v1;
