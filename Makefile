@@ -56,11 +56,12 @@ check: ## Checks format, the tree's rules, links and all Python, without compili
 	@deploy/install-deps.sh
 	@$(MAKE) --no-print-directory --jobs=2 --keep-going check-format check-tidy lint-python docs
 
+# cargo warns if it finds the job server of `make --jobs`, whose pipe it is not given.
 check-format:
-	cargo fmt --all --check
+	MAKEFLAGS= cargo fmt --all --check
 
 check-tidy:
-	$(TESTS) --workspace --test tidy -- --quiet
+	MAKEFLAGS= $(TESTS) --workspace --test tidy -- --quiet
 
 test: ## Checks format and lints, runs all tests; ONE_IN=1 takes all seeds of the simulations
 	$(NEED_ONE_IN)

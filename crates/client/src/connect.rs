@@ -13,8 +13,8 @@ use crate::proto;
 use crate::retry::{Listener, ModelWaits, Retry, RetryBudget};
 use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
-use rand::RngExt as _;
-use rand::rngs::SmallRng;
+use rand::rngs::{SmallRng, SysRng};
+use rand::{RngExt as _, SeedableRng as _};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -554,6 +554,8 @@ impl ClientBuilder {
             }
             error
         })?;
+        // Not from the thread's generator: forked processes share its state, and would draw the same request ids.
+        let random = SmallRng::try_from_rng(&mut SysRng).expect("the system has random bytes");
         let shared = Arc::new(Shared {
             servers,
             key_source,
@@ -564,7 +566,7 @@ impl ClientBuilder {
             retry_budget: RetryBudget::default(),
             listener: self.listener,
             model_waits: self.model_waits,
-            random: Mutex::new(rand::make_rng()),
+            random: Mutex::new(random),
             session: Mutex::default(),
         });
         let Self { database, timeout, consistency, balance, .. } = self;

@@ -47,9 +47,7 @@ fn utf8(file: Vec<u8>) -> Result<String, String> {
 pub fn parse_yaml<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     let mut text = text.to_owned();
     loop {
-        // Templates often put every value in quotes, also numbers.
-        let options = serde_saphyr::options! { coerce_quoted_scalars: true };
-        let error = match serde_saphyr::from_str_with_options(&text, options) {
+        let error = match serde_saphyr::from_str(&text) {
             Ok(value) => return Ok(value),
             Err(error) => error,
         };

@@ -107,7 +107,10 @@ fn amazon(url: &Url, all: &AmazonS3Builder, profile: Option<Profile>, ways: Ways
 }
 
 fn google(url: &Url, ways: Ways) -> Built {
-    built!(GoogleCloudStorageBuilder::new().with_url(url.as_str()), ways, "GOOGLE_", true)
+    // Objects are removed one by one, and only Google's JSON API has batches.
+    let builder =
+        GoogleCloudStorageBuilder::new().with_url(url.as_str()).with_disable_bulk_delete(true);
+    built!(builder.clone(), ways, "GOOGLE_", true)
 }
 
 fn azure(url: &Url, ways: Ways) -> Built {

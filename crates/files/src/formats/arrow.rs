@@ -255,3 +255,15 @@ impl Table for ArrowTable {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_panic_of_the_library_is_damage() {
+        let outcome = guarded(|| -> Result<(), String> { panic!("an offset is out of bounds") });
+        let error = outcome.expect_err("a panic").to_string();
+        assert!(error.contains("offsets or lengths"), "{error}");
+    }
+}

@@ -84,11 +84,15 @@ fn sound_hdf5_files_are_not_called_damaged_37() {
         ("szip", "`train`: compression with szip is not supported"),
         ("virtual", "`train`: a virtual data set is not supported"),
         ("external", "`train`: storage in other files is not supported"),
-        ("link", "a soft link is not supported"),
     ] {
         refused(std::fs::read(sample(&format!("{name}.hdf5"))).unwrap(), words);
     }
     refused(&std::fs::read(sample("ann.hdf5")).unwrap()[..900], "is the file whole?");
+    assert_eq!(
+        check("link.hdf5", NUMBERED).layout.vectors.len(),
+        1,
+        "a soft link is no second array"
+    );
 }
 
 /// A sample with the first occurrence of some bytes replaced.
@@ -216,13 +220,13 @@ fn files_that_are_cut_off_or_foreign_are_refused() {
 }
 
 #[test]
-fn damaged_offsets_are_an_error_where_the_library_panics() {
+fn damaged_offsets_are_an_error() {
     let bytes = std::fs::read(sample("views.arrow")).unwrap();
-    let is_caught = |at: usize| {
+    let is_refused = |at: usize| {
         let mut bytes = bytes.clone();
         bytes[at] ^= 0x80;
         read(file(bytes).path())
-            .is_err_and(|error| error.to_string().contains("offsets or lengths"))
+            .is_err_and(|error| error.to_string().contains("is the file whole?"))
     };
-    assert!((8..bytes.len()).step_by(8).any(is_caught));
+    assert!((8..bytes.len()).step_by(8).filter(|at| is_refused(*at)).count() > 0);
 }

@@ -24,7 +24,7 @@ pub(in crate::formats) fn open(
     let source = ReadSeekSource::new(file).map_err(FileError::damaged)?;
     let root = hdf5_pure::File::from_source(source).map_err(unread)?.root();
     let (mut arrays, mut notes) = (Vec::new(), Vec::new());
-    let names = root.datasets().map_err(unlisted)?;
+    let names = root.datasets().map_err(unread)?;
     if names.len() > DIM_MAX as usize {
         return Err(FileError(format!("it has more than {DIM_MAX} arrays; {STACK}")));
     }
@@ -142,16 +142,6 @@ fn check_written(dataset: &Dataset) -> Result<()> {
     Err(FileError(format!(
         "only {stored} of its {needed} chunks were ever written; write all its rows, or resize it to those that were"
     )))
-}
-
-/// Why the top level cannot be listed. A soft link has the undefined address, all ones, and the
-/// library tries to read there.
-fn unlisted(error: Error) -> FileError {
-    if matches!(error, Error::Format(FormatError::OffsetOverflow { offset: u64::MAX, .. })) {
-        let way_out = "write the file again without it, or with a hard link";
-        return FileError::unsupported("a soft link", way_out);
-    }
-    unread(error)
 }
 
 /// Tells damage from the parts of HDF5 that the library lacks.
