@@ -108,7 +108,7 @@ released-check: deps ## Compiles the programs of earlier releases against the cl
 	cargo check -p vicinal-released --locked
 
 release-check: packages build ## Counts a request's instructions (needs valgrind), runs the shipped program's demos and end-to-end tests
-	WHEEL=$$(echo dist/*.whl) benches/request.sh --check $(VICINAL)
+	WHEEL=$$(echo dist/*.whl) benches/clients/request.sh --check $(VICINAL)
 	$(SHIPPED) demo
 	$(SHIPPED) demo --cluster
 	$(SHIPPED) demo --tier

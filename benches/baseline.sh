@@ -3,7 +3,7 @@
 #
 #   benches/baseline.sh [COMMIT]
 #
-#   VICINAL=$(benches/baseline.sh) benches/overload.sh
+#   VICINAL=$(benches/baseline.sh) benches/operations/overload.sh
 #   make upgrade-check OLD="$(benches/baseline.sh)"
 #
 # COMMIT is by default that of release 0.35.0. The program has that commit's profile

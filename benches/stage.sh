@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# What a measurement needs, sourced by the scripts beside it: the binary, words for the
+# What a measurement needs, sourced by the scripts of all subjects: the binary, words for the
 # user, and a server of its own in a directory that goes with it.
 set -euo pipefail
 
 bench=$(basename "${BASH_SOURCE[1]}" .sh)
-vicinal=${VICINAL:-${CARGO_TARGET_DIR:-$(dirname "${BASH_SOURCE[0]}")/../target}/release/vicinal}
+tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
+release=${CARGO_TARGET_DIR:-$tree/target}/release
+vicinal=${VICINAL:-$release/vicinal}
 
 fail() { printf '%s: %s\n' "$bench" "$*" >&2; exit 1; }
 say() { printf '%s: %s\n' "$bench" "$*" >&2; }
@@ -112,12 +114,21 @@ install_python() {
     cp "$2" "$1/requirements.txt"
 }
 
+# install_wheel NAME REQUIREMENTS: makes $tools an environment with these packages, and with the wheel
+# of `make bench-wheel` or the one that WHEEL names.
+install_wheel() {
+    local wheels=("$release"/dist/*.whl)
+    local wheel=${WHEEL:-${wheels[0]}}
+    [[ -f $wheel ]] || fail "$wheel is not there: make bench-wheel, or set WHEEL"
+    tools=$("$tree/deploy/python-env.sh" "$1" "$tree/$2")
+    "$tools/bin/pip" install --quiet --disable-pip-version-check --force-reinstall --no-deps "$wheel"
+}
+
 # run_python FILE DIR ARGUMENTS…: runs a measurement with the packages that are named beside it.
 # Without DIR, it prints the opening comment of the script.
 run_python() {
-    local here file
-    here=$(dirname "${BASH_SOURCE[0]}")
-    file=$here/$1
+    local file
+    file=$(dirname "${BASH_SOURCE[1]}")/$1
     shift
     if [[ ${1:--} == -* ]]; then
         sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[1]}"
@@ -126,5 +137,5 @@ run_python() {
     need_vicinal
     install_python "$1/venv" "${file%/*}/requirements.txt"
     printf '%s, %s\n\n' "$(setting)" "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)"
-    PYTHONPATH=$here/vectors "$1/venv/bin/python" -B "$file" "$vicinal" "$@"
+    PYTHONPATH=$tree/benches/indexes/vectors "$1/venv/bin/python" -B "$file" "$vicinal" "$@"
 }

@@ -26,7 +26,7 @@ plain() {
     tools=$(deploy/python-env.sh python tests/lint-requirements.txt)
     mapfile -t all < <(find . -name target -prune -o -name node_modules -prune -o -name '*.py' -print)
     mapfile -t files < <(printf '%s\n' "${all[@]}" |
-        grep -Ev '^./(clients/python|benches/python|benches/postgres|tests/http|tests/milvus|tests/moving)[/.]')
+        grep -Ev '^./(clients/python|benches/[a-z]+/python|benches/writes/postgres|tests/http|tests/milvus|tests/moving)[/.]')
     within . "$tools" ruff check --cache-dir "$tools/ruff" "${all[@]}"
     within . "$tools" mypy --strict --ignore-missing-imports "${files[@]}"
 }
@@ -45,7 +45,7 @@ tests_with_libraries() {
     tools=$(deploy/python-env.sh python-milvus-3.0 "$tree/tests/milvus/requirements-3.0.txt" --no-deps)
     within tests/milvus "$tools" mypy --strict --show-absolute-path "$tree"/tests/milvus/*.py
     tools=$(deploy/python-env.sh python-moving "$tree/tests/moving/requirements.txt")
-    within tests/moving "$tools" mypy --strict --show-absolute-path "$tree"/tests/moving/*.py "$tree/benches/postgres.py"
+    within tests/moving "$tools" mypy --strict --show-absolute-path "$tree"/tests/moving/*.py "$tree/benches/writes/postgres.py"
 }
 
 plain

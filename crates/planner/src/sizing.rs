@@ -1,7 +1,7 @@
 //! What a collection will take on one node, before any row is loaded.
 //!
 //! It assumes one load into one shard, integer ids, no scalar columns and default settings.
-//! `benches/scale.sh` holds these forecasts against a server.
+//! `benches/writes/scale.sh` holds these forecasts against a server.
 
 use crate::index::forecast::whole;
 use crate::{

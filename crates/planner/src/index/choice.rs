@@ -40,7 +40,7 @@ const BETTER_THAN_USUAL: f64 = 1.5;
 
 /// Lists must be this many times as fast as a graph to be chosen. No profile covers queries that
 /// are unlike the rows. Those need several times as many lists, while a graph's walk adapts by
-/// itself: see `other-domain` in docs/vectors.md.
+/// itself: see `other-domain` in docs/internals/vectors.md.
 const LISTS_FASTER_MIN: f64 = 2.0;
 
 /// The time of a search that an index must save for each multiple of the rows' size that it takes

@@ -1,6 +1,6 @@
 //! Predicts the effort needed for a recall before the index is built.
 //!
-//! Fitted to the board of vectors by `benches/vectors/fit.py`; docs/vectors.md has the errors. The
+//! Fitted to the board of vectors by `benches/indexes/vectors/fit.py`; docs/internals/vectors.md has the errors. The
 //! powers of the row count are from runs on 10,000 and 50,000 rows of six sets. So are the efforts
 //! of 4-bit, 1-bit and product codes, relative to their nearest kin on the board.
 

@@ -109,7 +109,7 @@ fn lists_bytes(rows: u64, vector: VectorType, params: &IvfParams) -> u64 {
 }
 
 /// The build time on one thread; `speed` as in [`RowCost`](crate::RowCost). The costs per row and
-/// per dimension were fitted by `benches/vectors/fit.py`. Those of product codes and foreign
+/// per dimension were fitted by `benches/indexes/vectors/fit.py`. Those of product codes and foreign
 /// engines come from `vicinal bench ann` on 50,000 rows of 128 and 384 dimensions.
 pub(crate) fn build_nanos(rows: u64, vector: VectorType, params: &IndexParams, speed: f64) -> f64 {
     let (row, dimension) = match params {

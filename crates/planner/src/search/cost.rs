@@ -179,7 +179,7 @@ fn whole(number: f64) -> u64 {
 }
 
 /// The compute and memory costs of reading a passing row's code, and the cost of keeping one of the
-/// best. Measured on wordnet384 and sift1m with `vicinal bench plans` (docs/benchmarks.md).
+/// best. Measured on wordnet384 and sift1m with `vicinal bench plans` (docs/internals/measurements.md).
 const CODE_NANOS: f64 = 4.0;
 const CODE_WAIT_NANOS: f64 = 2.0;
 const CODE_BYTE_NANOS: f64 = 0.06;
@@ -199,7 +199,7 @@ const LINKS_NANOS: f64 = 250.0;
 
 /// Rows per mask word, and the cost of reading one. This and the following figures, except
 /// [`RARITY_POWER`], come from `vicinal bench plans` over 50,000 rows of sift1m and of wordnet384
-/// (docs/benchmarks.md).
+/// (docs/internals/measurements.md).
 const MASK_WORD_ROWS: f64 = 64.0;
 const MASK_WORD_NANOS: f64 = 2.2;
 

@@ -1,10 +1,10 @@
 //! The work and time of an index search, as a function of its effort.
 //!
 //! The figures are of runs of `vicinal bench ann` on 5,000 to 80,000 rows of sift1m,
-//! wordnet384 and GloVe-50 (docs/benchmarks.md), on a machine whose
+//! wordnet384 and GloVe-50 (docs/internals/measurements.md), on a machine whose
 //! kernels take `REFERENCE_NANOS` for a dimension; others are taken to be as much faster
 //! or slower as theirs are, in walks less so. What waits for memory is reckoned by the
-//! machine's own figures. What walks visit is from the board of vectors (docs/vectors.md).
+//! machine's own figures. What walks visit is from the board of vectors (docs/internals/vectors.md).
 
 use super::reads::Reads;
 use super::unit::rounded_up;
@@ -101,7 +101,7 @@ const RECORD_NANOS: f64 = 300.0;
 const RECORD_WAITS: f64 = 1.4;
 
 /// A walk has many small steps, so its time scales only with this power of the kernel time. On a
-/// machine whose kernels take 0.44 of the time, cached walks took 0.7 (docs/benchmarks.md).
+/// machine whose kernels take 0.44 of the time, cached walks took 0.7 (docs/internals/measurements.md).
 const WALK_SPEED_POWER: f64 = 0.4;
 
 /// The slowdown of walks in a paged graph.

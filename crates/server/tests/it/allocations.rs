@@ -1,4 +1,4 @@
-//! Holds the allocations of a small search and a small insert against `benches/budgets.json`.
+//! Holds the allocations of a small search and a small insert against `benches/clients/budgets.json`.
 //!
 //! jemalloc counts them only without its thread caches. So the test starts itself again without those.
 
@@ -29,7 +29,7 @@ fn small_requests_allocate_no_more_than_their_budget() {
         assert!(ran.status.success() && said.contains("1 passed"), "{said}");
         return;
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/budgets.json");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/clients/budgets.json");
     let budgets: serde_json::Value =
         serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
     let counts = counts();
@@ -37,7 +37,7 @@ fn small_requests_allocate_no_more_than_their_budget() {
         let budget = budgets["allocations"][request].as_f64().unwrap();
         assert!(
             count <= 1.05 * budget && count > budget / 2.0,
-            "{counts:?} do not fit benches/budgets.json; a commit that changes it gives the reason"
+            "{counts:?} do not fit benches/clients/budgets.json; a commit that changes it gives the reason"
         );
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Each test ends by comparing every node with a ledger of the acknowledged writes. The variables
 //! `CLUSTER_KILLS`, `CLUSTER_HANGS` and `CLUSTER_ROWS` ask for long runs, which also hold the gaps
-//! against their bounds. See `benches/cluster.sh`.
+//! against their bounds. See `benches/cluster/cluster.sh`.
 
 mod backups;
 mod disks;
