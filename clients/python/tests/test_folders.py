@@ -2,6 +2,7 @@
 
 import json
 import logging
+import re
 import subprocess
 import warnings
 from collections.abc import Callable, Mapping
@@ -188,6 +189,8 @@ BAD: dict[str, tuple[Callable[[], bytes], str]] = {
     "secret.pdf": (lambda: papers.encrypted(papers.pdf("Text."), "word"), "encrypted"),
     "torn.pdf": (lambda: papers.pdf("Text.")[:100], "damaged"),
     "torn.docx": (lambda: papers.word("A", "a")[:100], "damaged"),
+    "blank.html": (lambda: bytes(4_096), ""),
+    "noise.html": (lambda: bytes(range(1, 128)) * 4, "damaged"),
     "swelling.pdf": (lambda: papers.swelling_pdf(b"q Q " * (1 << 20), 1_000), ""),
 }
 
@@ -196,12 +199,46 @@ BAD: dict[str, tuple[Callable[[], bytes], str]] = {
 def test_a_bad_file_is_named_and_keeps_its_rows(
     db: Database, tmp_path: Path, imported: Import, name: str
 ) -> None:
-    good = papers.pdf("Earlier.") if name.endswith("pdf") else papers.word("A", "Earlier.")
-    imported(filled(tmp_path / "docs", {name: good}))
+    good = {".pdf": papers.pdf("Earlier."), ".docx": papers.word("A", "Earlier."), ".html": b"<p>Earlier."}
+    imported(filled(tmp_path / "docs", {name: good[Path(name).suffix]}))
     make, cause = BAD[name]
     said = imported(filled(tmp_path / "docs", {name: make(), "z.md": "Later."}))
     assert any("skipped" in it and name in it and cause in it for it in said.splitlines()), said
     assert rows_of(db, "text") == [("Earlier.",), ("Later.",)]
+
+
+@pytest.mark.parametrize("damage", [bytes(4_096), bytes(range(1, 128)) * 4], ids=["zeros", "noise"])
+def test_damaged_markdown_stops_the_import(
+    db: Database, tmp_path: Path, imported: Import, damage: bytes
+) -> None:
+    imported(filled(tmp_path / "docs", {"a.md": "Earlier."}))
+    with pytest.raises(InvalidArgument, match="a.md"):
+        imported(filled(tmp_path / "docs", {"a.md": damage}))
+    assert rows_of(db, "text") == [("Earlier.",)]
+
+
+def test_a_link_that_cannot_be_followed_is_not_gone(db: Database, tmp_path: Path, imported: Import) -> None:
+    folder = filled(tmp_path / "docs", {"a.md": "A.", "b.html": "B.", "c.md": "C.", "d.md": "D."})
+    imported(folder)
+    # Root may enter any folder, but cannot follow a link to a name that is too long either.
+    for name, target in {"b.html": "x" * 300, "c.md": "absent"}.items():
+        (tmp_path / "docs" / name).unlink()
+        (tmp_path / "docs" / name).symlink_to(target)
+    assert "skipped" in imported(folder)
+    assert paths_of(db) == ["a.md", "b.html", "d.md"]
+
+
+def test_xhtml_may_close_any_element_at_once(db: Database, tmp_path: Path, imported: Import) -> None:
+    head = '<head><title/><script src="a.js" /><style/></head>'
+    page = f'<html xmlns="http://www.w3.org/1999/xhtml">{head}<body><nav/><p>Body.</p></body></html>'
+    imported(filled(tmp_path / "docs", {"a.xhtml": page}))
+    assert rows_of(db, "heading", "text") == [("a", "Body.")]
+
+
+def test_files_without_text_are_named(tmp_path: Path, imported: Import) -> None:
+    files = {"a.md": "Text.", "b.md": "Text.", "c.md": "Text.", "d.html": "<script>draw()</script>"}
+    assert re.search(r"1 without any text: \S+d.html$", imported(filled(tmp_path / "docs", files)), re.MULTILINE)
+    assert re.search(r"2 without any text: \S+c.md, ", imported(filled(tmp_path / "docs", {"c.md": ""})))
 
 
 def test_a_slow_file_is_skipped(db: Database, tmp_path: Path, imported: Import) -> None:

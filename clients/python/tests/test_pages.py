@@ -174,6 +174,12 @@ def test_a_tick_brings_what_its_count_says(shop: vicinal.Collection) -> None:
     assert page.facets == {"brand": {"a": 34, "c": 33, "z": 0}}
 
 
+def test_no_page_counts_ticked_matches_that_it_cannot_reach(shop: vicinal.Collection) -> None:
+    ticks = [Facet("brand", filter="brand = 'c'")]
+    pages = [shop.search([0, 0], facets=ticks, offset=offset) for offset in range(0, 200, 10)]
+    assert {page.total for page in pages} == {len({id for page in pages for id in page.ids})}
+
+
 def test_reranked_pages_go_on_to_the_total(shop: vicinal.Collection) -> None:
     def by_length(_: str, texts: list[str]) -> list[int]:
         return [len(text) for text in texts]

@@ -321,8 +321,9 @@ fn note_nothing(pages: &[Found<Ranked>], search: &SearchArgs) {
         return;
     }
     let wanted = if search.question.is_dense() { "" } else { "matches, " };
+    let skipped = if search.offset > 0 { "--offset skips all hits, " } else { "" };
     output::note(format_args!(
-        "nothing found: no row {wanted}passes the filter and is within the radius, or the collection is empty"
+        "nothing found: {skipped}no row {wanted}passes the filter and is within the radius, or the collection is empty"
     ));
     if search.offset > 0 && pages.iter().any(|found| !found.hits.stages.is_empty()) {
         output::note(

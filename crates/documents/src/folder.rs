@@ -5,6 +5,8 @@ mod ignores;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use rustix::io::Errno;
+
 use crate::kind::Kind;
 use ignores::Ignores;
 
@@ -160,7 +162,7 @@ impl Walk<'_> {
     fn visit(&mut self, entry: Entry, is_folder: bool) -> Result<(), ListError> {
         let own = entry.name.rsplit('/').next().unwrap_or_default();
         let is_ignored = entry.is_below_ignored || self.ignores.ignore(&entry.real, is_folder);
-        let kind = Kind::of(&entry.path).filter(|_| entry.path.is_file());
+        let kind = Kind::of(&entry.path).filter(|_| may_be_file(&entry.path));
         let is_lock = own.starts_with("~$") && kind == Some(Kind::Word);
         let reason = match kind {
             _ if own.starts_with('.') || is_lock => Reason::Hidden,
@@ -191,6 +193,15 @@ impl Walk<'_> {
 impl ListError {
     fn at(path: &Path, error: impl std::fmt::Display) -> Self {
         Self(format!("{}: {error}", path.display()))
+    }
+}
+
+/// What cannot be looked at may still be there. Reading it then fails, and its rows stay.
+fn may_be_file(path: &Path) -> bool {
+    let absent = [Errno::NOENT, Errno::NOTDIR, Errno::LOOP];
+    match path.metadata() {
+        Ok(found) => found.is_file(),
+        Err(error) => !Errno::from_io_error(&error).is_some_and(|errno| absent.contains(&errno)),
     }
 }
 

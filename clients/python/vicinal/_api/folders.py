@@ -15,7 +15,7 @@ from .._data.declaration import Declaration, TextIndex
 from .._data.documents import Folder
 from .._data.embedder import called
 from .._data.languages import usual_stop_words
-from .._data.listing import Document, Listing, Reason
+from .._data.listing import Document, Listing, Reason, counted
 from .._data.losses import Losses
 from .._data.reading import Contents, Reader, StoredFile
 from .._progress import Meter
@@ -86,7 +86,9 @@ async def import_folder(
             # An upgrade was interrupted, or runs beside this one.
             with contextlib.suppress(AlreadyExists):
                 await add_column(self, name, column)
-        return await job.write(meter)
+        imported = await job.write(meter)
+    _log_without_text(job.without_text)
+    return imported
 
 
 class _Import:
@@ -109,6 +111,7 @@ class _Import:
         self._gone = sorted(stored.keys() - self.listing.documents.keys())
         # The files that need no write.
         self._settled: dict[str, Unread | None] = {}
+        self.without_text: list[Document] = []
 
     async def survey(self, meter: Meter) -> Losses:
         documents, stored = self.listing.documents, self._stored
@@ -138,6 +141,9 @@ class _Import:
         for done, name in enumerate([*self._settled, *others, *self._gone]):
             meter.show(min(max(done, len(self._settled)), len(documents)), len(documents))
             now = await self._now(name)
+            is_empty = not now.chunks if isinstance(now, Contents) else now is None and name not in self._stored
+            if is_empty and name in documents:
+                self.without_text.append(documents[name])
             if now is None:
                 counts["unchanged"] += 1
             elif isinstance(now, Unread):
@@ -188,6 +194,13 @@ def _log(listing: Listing) -> None:
         is_expected = reason in (Reason.EXCLUDED, Reason.HIDDEN, Reason.OTHER_KIND)
         level = logging.INFO if is_expected else logging.WARNING
         logging.getLogger("vicinal").log(level, listing.note(reason))
+
+
+def _log_without_text(documents: list[Document]) -> None:
+    import logging
+
+    if paths := sorted(document.path for document in documents):
+        logging.getLogger("vicinal").info(counted(paths, "without any text"))
 
 
 def _check(losses: Losses, folder: Folder, collection: str) -> None:

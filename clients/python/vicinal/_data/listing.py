@@ -1,6 +1,8 @@
 """The documents of a folder and what is left out, by the rules of the crate `documents`."""
 
+import errno
 import os
+import stat
 from collections.abc import Collection, Iterable
 from enum import Enum
 from pathlib import Path
@@ -84,9 +86,7 @@ class Listing:
             raise InvalidArgument("; ".join([cause, *map(self.note, self.left_out)]))
 
     def note(self, reason: Reason) -> str:
-        paths = self.left_out[reason]
-        examples = [*map(str, paths[:_EXAMPLES_MAX]), *"…" * (len(paths) > _EXAMPLES_MAX)]
-        return f"{len(paths):,} left out {reason.value}: {', '.join(examples)}"
+        return counted(self.left_out[reason], f"left out {reason.value}")
 
     def _level(self, real: Path) -> _Patterns | None:
         file = real / ".gitignore"
@@ -113,7 +113,7 @@ class Listing:
         is_folder = entry.is_dir(follow_symlinks=False)
         verdicts = (it.verdict(real, is_folder) for it in reversed(self._levels) if it)
         is_ignored = is_ignored or next((it for it in verdicts if it is not None), False)
-        kind = _kind(entry.name) if os.path.isfile(entry) else None
+        kind = _kind(entry.name) if _may_be_file(entry) else None
         if entry.name.startswith(".") or (entry.name.startswith("~$") and kind == "docx"):
             return Reason.HIDDEN
         if self._excluded and self._excluded.verdict(real, is_folder):
@@ -133,6 +133,20 @@ class Listing:
         else:
             self.documents[name] = Document(Path(entry.path), name, kind)
         return None
+
+
+def counted(paths: list[Path], what: str) -> str:
+    """A line that counts some files, and names the first."""
+    examples = [*map(str, paths[:_EXAMPLES_MAX]), *"…" * (len(paths) > _EXAMPLES_MAX)]
+    return f"{len(paths):,} {what}: {', '.join(examples)}"
+
+
+def _may_be_file(entry: os.DirEntry[str]) -> bool:
+    """What cannot be looked at may still be there. Reading it then fails, and its rows stay."""
+    try:
+        return stat.S_ISREG(entry.stat().st_mode)
+    except OSError as error:
+        return error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP)
 
 
 def _lengths(name: str) -> range:

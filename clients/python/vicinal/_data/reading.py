@@ -16,6 +16,9 @@ _DIGEST_DIGITS = 24
 _FILE_BYTES_MAX = 1 << 30
 # A web page names its encoding within so many bytes.
 _CHARSET_BYTES_MAX = 1024
+# A text has fewer control characters than this share, unless they are very few.
+_CONTROLS_ONE_IN = 20
+_CONTROLS_HARMLESS = 8
 
 # The start of each chunk of a file, by its id.
 Places = dict[str, int]
@@ -88,6 +91,9 @@ class Reader(NamedTuple):
         if document.kind == "html":
             encoding = _named_encoding(data) or encoding or "windows-1252"
         text = _decoded(data, str(document.path), encoding)
+        if _is_noise(text):
+            cause = "is damaged, or no text, since it is full of control characters"
+            raise InvalidArgument(f"`{document.path}` {cause}")
         return text.replace("\r\n", "\n").replace("\r", "\n").encode()
 
     def _of_text(self, document: Document, data: bytes) -> Contents:
@@ -120,6 +126,12 @@ class Reader(NamedTuple):
         )
         title = (title or document.plain_title()) if self.is_full else ""
         return cut(document.name, title, text, cutting, self.model)
+
+
+def _is_noise(text: str) -> bool:
+    """White space does not count, nor do the backspace and the escape of a terminal's output."""
+    controls = sum(1 for _ in re.finditer(r"[\x00-\x07\x0e-\x1a\x1c-\x1f]", text))
+    return controls > _CONTROLS_HARMLESS and controls * _CONTROLS_ONE_IN > len(text)
 
 
 def _named_encoding(page: bytes) -> str | None:

@@ -1,5 +1,6 @@
 //! A web page as Markdown, without what only a browser needs.
 
+use std::borrow::Cow;
 use std::sync::{Arc, OnceLock};
 
 use htmd::HtmlToMarkdown;
@@ -15,6 +16,13 @@ const SKIPPED: [&str; 9] =
 
 /// The text of a link that only gives a heading's address.
 const ANCHORS: [&str; 3] = ["¶", "\\#", "§"];
+
+/// A page that names it is XHTML.
+const XHTML_NAMESPACE: &str = "http://www.w3.org/1999/xhtml";
+
+/// If one of these stays open, the rest of the page gives no text.
+const SWALLOWING: [&str; 8] =
+    ["script", "style", "noscript", "template", "nav", "iframe", "button", "title"];
 
 pub(super) fn convert(page: &str) -> Result<Converted, Unread> {
     let title = Arc::new(OnceLock::new());
@@ -42,13 +50,30 @@ pub(super) fn convert(page: &str) -> Result<Converted, Unread> {
             if is_navigation(element) { None } else { all.fallback(element) }
         })
         .build();
-    let text = without_escapes(&converter.convert(page).map_err(Unread::damaged)?);
+    let text = without_escapes(&converter.convert(&with_end_tags(page)).map_err(Unread::damaged)?);
     // Otherwise a heading would differ from the same title.
     let text = text.replace('\u{a0}', " ");
     let title = title
         .get()
         .map(|title| Vec::from_iter(without_escapes(title).split_whitespace()).join(" "));
     Ok(Converted { title: title.filter(|title| !title.is_empty()), text })
+}
+
+/// In XHTML, `<script/>` is an empty element. A parser of HTML takes it for a start tag.
+fn with_end_tags(page: &str) -> Cow<'_, str> {
+    if !page.contains(XHTML_NAMESPACE) {
+        return Cow::Borrowed(page);
+    }
+    let mut whole = String::with_capacity(page.len());
+    for piece in page.split_inclusive('>') {
+        whole.push_str(piece);
+        let tag = piece.strip_suffix("/>").and_then(|before| before.rsplit_once('<'));
+        let name = tag.and_then(|(_, tag)| tag.split_ascii_whitespace().next());
+        if let Some(name) = name.filter(|name| SWALLOWING.contains(name)) {
+            whole.extend(["</", name, ">"]);
+        }
+    }
+    Cow::Owned(whole)
 }
 
 /// Sphinx marks its menus by a role, and DocBook by the summary of a table.

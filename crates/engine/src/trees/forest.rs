@@ -304,7 +304,9 @@ impl Forest {
             Some(_) if top.is_order() => needed.max(depth),
             Some(_) if is_sifted => depth.max(k * size).max(of_inputs),
             Some(_) if of_inputs > 0 => of_inputs,
-            // The counts should not change from page to page.
+            // The counts should not change from page to page. An offset skips sifted rows, so no depth
+            // that follows from it would reach the page.
+            None if is_sifted && sources.handed == [at] => (needed - offset).max(depth),
             None if self.facets.is_some() && sources.handed == [at] => needed.max(depth),
             Some(_) | None => needed,
         };

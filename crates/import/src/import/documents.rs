@@ -204,6 +204,7 @@ async fn import(
 ) -> Result<(), Failure> {
     let bar = output::bar(input.folder.documents.len() as u64, "files");
     let mut batch = Vec::new();
+    let mut without_text = Vec::new();
     for document in &input.folder.documents {
         bar.inc(1);
         let file = stored.remove(&document.name).unwrap_or_default();
@@ -211,6 +212,12 @@ async fn import(
             Some(reading) => reading,
             None => reader.read(document, &file).await?,
         };
+        let is_empty = match &reading {
+            Reading::Unchanged => file.places.is_empty(),
+            Reading::Changed(now) => now.chunks.is_empty(),
+            Reading::Bad(_) => false,
+        };
+        without_text.extend(is_empty.then(|| document.path.clone()));
         match reading {
             Reading::Unchanged => counts.unchanged += 1,
             Reading::Bad(failure) => {
@@ -234,5 +241,8 @@ async fn import(
         store.write(some).await?;
     }
     bar.finish_and_clear();
+    if !without_text.is_empty() {
+        left_out::note_paths(&without_text, "without any text");
+    }
     Ok(())
 }

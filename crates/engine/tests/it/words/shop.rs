@@ -286,8 +286,10 @@ fn walk(mix: &Mix, all: &[Product], run: impl Fn(&TreeSearch) -> TreeAnswer) -> 
     let mut walked = Vec::new();
     loop {
         let answer = reranked(&asked, &run);
-        // A vector alone hands up more rows for a page that reaches beyond them.
-        let is_vector = mix.question.is_none() && !mix.is_reranked && !mix.is_ordered;
+        // A vector alone hands up more rows for a page that reaches beyond them, unless a tick sifts its rows.
+        let is_alone = mix.question.is_none() && !mix.is_reranked && !mix.is_ordered;
+        let is_fixed = is_alone && !mix.is_grouped && (mix.brand.is_some() || mix.colour.is_some());
+        let is_vector = is_alone && !is_fixed;
         if !is_vector || asked.common.offset == 0 {
             mix.check_counts(all, answer.matches[0].as_ref().expect("counts"));
         }
@@ -295,7 +297,7 @@ fn walk(mix: &Mix, all: &[Product], run: impl Fn(&TreeSearch) -> TreeAnswer) -> 
         asked.common.offset += mix.k;
         if is_vector {
             return walked;
-        } else if asked.common.offset >= keys.len() {
+        } else if asked.common.offset >= if is_fixed { keys.len() + DEPTH } else { keys.len() } {
             break;
         }
     }

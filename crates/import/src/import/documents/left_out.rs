@@ -1,6 +1,7 @@
 //! Says what an import has left out of its folders, and why.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use vicinal_documents::{LeftOut, Reason};
 use vicinal_terminal::output;
@@ -21,12 +22,17 @@ pub(super) fn note(all: &LeftOut) {
             }
             Reason::OtherKind => "as no documents",
         };
-        let examples = paths.iter().take(EXAMPLES_MAX).map(|path| path.display().to_string());
-        let examples = Vec::from_iter(examples).join(", ");
-        let more = if paths.len() > EXAMPLES_MAX { ", …" } else { "" };
-        let count = output::count(paths.len() as u64);
-        output::note(format_args!("{count} left out {why}: {examples}{more}"));
+        note_paths(paths, &format!("left out {why}"));
     }
+}
+
+/// A line that counts some files, and names the first.
+pub(super) fn note_paths(paths: &[PathBuf], what: &str) {
+    let examples = paths.iter().take(EXAMPLES_MAX).map(|path| path.display().to_string());
+    let examples = Vec::from_iter(examples).join(", ");
+    let more = if paths.len() > EXAMPLES_MAX { ", …" } else { "" };
+    let count = output::count(paths.len() as u64);
+    output::note(format_args!("{count} {what}: {examples}{more}"));
 }
 
 /// The numbers for `--json`.
