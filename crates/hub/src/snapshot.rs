@@ -93,7 +93,7 @@ impl Snapshot<'_> {
         let path = self.cache.file(&self.commit, name);
         if path.is_file() {
             if let Some(blob) = damaged_blob(&path)? {
-                tracing::warn!("{} is damaged, and is downloaded again", blob.display());
+                tracing::warn!("{} is damaged, and must be downloaded again", blob.display());
                 let damaged = |cause| HubError::Damaged { path: blob, cause: Box::new(cause) };
                 self.download(name).await.map_err(damaged)?;
             }

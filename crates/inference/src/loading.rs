@@ -15,7 +15,8 @@ const OWN_BYTES: u64 = 32 << 20;
 const THREAD_BYTES: u64 = 4 << 20;
 
 /// The tokens that are tried at the start. A graph of a fixed length or with fewer positions fails there.
-const TRIED_TOKENS_MAX: usize = 512;
+/// They are a few more than BERT's 512 positions, so that a window beyond those is refused too.
+const TRIED_TOKENS_MAX: usize = 520;
 
 /// A model that has run.
 pub(crate) struct Loaded {
@@ -57,12 +58,13 @@ pub(crate) fn load(recipe: Recipe) -> Result<Loaded, String> {
     let long = PROBE_TEXT.replace('.', " ").repeat(TRIED_TOKENS_MAX / 10);
     let mut long = reader.read(is_reranker.then_some(PROBE_TEXT), &long).map_err(of_tokenizer)?;
     long.ids.truncate(TRIED_TOKENS_MAX);
-    network.run(&[&probe, &probe], &threads).map_err(|error| format!("for two texts, {error}"))?;
+    let both = network.run(&[&probe, &probe], &threads);
+    let dim = both.map_err(|error| format!("for two texts, {error}"))?[0].len();
     network.run(&[&long], &threads).map_err(|error| {
         format!("for {} tokens, {error}; a lower `max_tokens` may help", long.ids.len())
     })?;
     let sha256 = hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(Loaded { reader, network, recipe, ready: Ready { sha256, is_reranker }, lane_bytes })
+    Ok(Loaded { reader, network, recipe, ready: Ready { sha256, is_reranker, dim }, lane_bytes })
 }
 
 /// Sets the system's limit, and gives the memory of a lane.

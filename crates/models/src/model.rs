@@ -177,6 +177,11 @@ impl Model {
         self.is_reranker
     }
 
+    /// The dimension of its vectors, if the server runs it. An endpoint would have to be asked.
+    pub fn known_dim(&self) -> Option<usize> {
+        self.way.runner().map(|runner| runner.ready().dim)
+    }
+
     /// Whether a column that has recorded this own name got its vectors from this model.
     pub fn is_called(&self, own_name: &str) -> bool {
         local::is_same(&self.config.model, own_name)

@@ -84,6 +84,8 @@ pub struct Ready {
     pub sha256: String,
     /// Whether it gives one score for a question and a text.
     pub is_reranker: bool,
+    /// The elements of its vectors.
+    pub dim: usize,
 }
 
 /// A message of the server.

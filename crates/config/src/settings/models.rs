@@ -189,7 +189,10 @@ impl ModelConfig {
             return wrong(key, "is for a model that the server runs, and `source` names none");
         }
         if self.url.is_empty() {
-            return wrong("url", "is no URL; name an endpoint, or a model to run by `source`");
+            return wrong(
+                "url",
+                "is no URL; name an endpoint, or a model to run by `source` (variables name a model in lower case)",
+            );
         }
         if self.address()?.scheme() == "http" && !self.ca_file.as_os_str().is_empty() {
             return wrong("url", "has no TLS, and ca_file is set");

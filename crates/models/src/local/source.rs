@@ -52,7 +52,8 @@ impl Files<'_> {
         match self {
             Self::Folder(folder) => {
                 let path = folder.join(name);
-                let exists = path.try_exists().map_err(|error| format!("{name}: {error}"))?;
+                let exists =
+                    path.try_exists().map_err(|error| format!("{}: {error}", path.display()))?;
                 Ok(exists.then_some(path))
             }
             Self::Hub(snapshot) => snapshot.file(name).await.map_err(|error| error.to_string()),
@@ -62,7 +63,7 @@ impl Files<'_> {
     /// A file of settings. A missing one is null.
     pub(super) async fn json(&self, name: &str) -> Result<Value, String> {
         let Some(path) = self.path(name).await? else { return Ok(Value::Null) };
-        let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
+        let bytes = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
         serde_json::from_slice(bytes).map_err(|error| format!("{name} is no JSON: {error}"))
     }

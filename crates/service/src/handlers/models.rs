@@ -133,6 +133,13 @@ impl Service {
                 let dim =
                     waited(call, &cancel, Box::pin(model.dim(cancel.cancel().time_left()))).await?;
                 column.dimension = u32::try_from(dim).unwrap_or(u32::MAX);
+            } else if let Some(dim) = model.known_dim()
+                && dim != column.dimension as usize
+            {
+                return Err(Error::invalid(format!(
+                    "a column has {} dimensions, but model `{}` gives {dim}; leave out the dimension of a new column",
+                    column.dimension, embed.model
+                )));
             }
         }
         Ok(())

@@ -151,6 +151,7 @@ fn a_model_that_cannot_run_is_refused_at_the_start() {
     let good = Tiny::embedder;
     let pooled = |pooling| good().with_modules(&["Pooling"]).with("Pooling/config.json", &pooling);
     let prompts = json!({ "prompts": { "query": "q: " } });
+    let too_wide = json!({ "max_seq_length": 514 });
     for (model, cause) in [
         (good().without("tokenizer.json"), "tiny has no tokenizer.json"),
         (good().without("onnx/model.onnx"), "no onnx/model.onnx and no model.onnx"),
@@ -159,6 +160,7 @@ fn a_model_that_cannot_run_is_refused_at_the_start() {
         (good().with_bytes("onnx/model.onnx", "<html>"), "model.onnx is not loaded"),
         (good().with_bytes("onnx/model.onnx", "version https://git-lfs"), "git lfs pull"),
         (Tiny::taking("pixel_values"), "takes `pixel_values`"),
+        (Tiny::of_positions().with("sentence_bert_config.json", &too_wide), "for 514 tokens"),
         (good().with_modules(&["Transformer", "Dense"]), "a module Dense"),
         (pooled(json!({ "pooling_mode": "median" })), "no known pooling"),
         (
@@ -213,6 +215,23 @@ fn a_column_takes_the_same_files_from_anywhere_and_no_others() {
     assert!(diagnosis(&server).contains("has no model \"mini\""));
     server.stop();
     assert_eq!(diagnosis(&desk.setup.start()), "");
+}
+
+#[test]
+fn a_column_must_have_the_dimension_of_its_model() {
+    let desk = Desk::new(&Tiny::embedder());
+    let server = desk.setup.start();
+    let declared = |dimension: usize| {
+        let embed = json!({ "model": "mini", "from": "body" });
+        let vector =
+            json!({ "name": "v", "dimension": dimension, "metric": "cosine", "embed": embed });
+        let body = json!({ "name": "body", "type": "string" });
+        let all = json!({ "collection": "c", "columns": [body], "vectors": [vector] });
+        desk.put("c.yaml", &all.to_string())
+    };
+    let refused = server.fails(&["apply", "-f", &declared(5)]);
+    assert!(refused.contains("has 5 dimensions, but model `mini` gives 4"), "{refused}");
+    server.run(&["apply", "-f", &declared(4)]);
 }
 
 #[test]

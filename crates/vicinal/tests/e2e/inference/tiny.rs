@@ -44,6 +44,14 @@ impl Tiny {
         Self::of(graph, &[input, "attention_mask"], "last_hidden_state")
     }
 
+    /// It has a vector for each of BERT's 512 positions, and fails beyond them.
+    pub(super) fn of_positions() -> Self {
+        let graph = Message::default()
+            .bytes(1, node("Gather", &["table", "position_ids"], "last_hidden_state").0)
+            .bytes(5, table("table", &[512, 4], &[1.0; 512 * 4]));
+        Self::of(graph, &["position_ids"], "last_hidden_state")
+    }
+
     /// Its score is the number of dogs in the text, and not in the question.
     pub(super) fn reranker() -> Self {
         let axes = Message::default().bytes(1, "axes").number(8, 1).number(20, 7);
