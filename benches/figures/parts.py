@@ -4,7 +4,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 MODEL = "Xenova/all-MiniLM-L6-v2"
-INDEX_SETS = ["wordnet384", "joined3072"]
 
 
 @dataclass(frozen=True)
@@ -14,28 +13,21 @@ class Part:
     commands: list[list[object]]
     # The files that the commands draw. They keep their names in docs/pictures.
     plots: list[Path] = field(default_factory=list)
-    # Results and indexes of another program, which a script would take as they are.
-    stale: list[Path] = field(default_factory=list)
     # Whether it also measures the program OLD, if that is set.
     compares: bool = False
 
 
 def all_parts(folder: Path, datasets: Path) -> dict[str, Part]:
     sets = folder / "serving"
-    board = folder / "vectors"
-    paragraphs = folder / "paragraphs"
     scifact = datasets / "text/scifact"
-
-    def serving(name: str, parts: str, rounds: str) -> list[object]:
-        return ["searches/serving.sh", sets, "--sets", name, "--parts", *parts.split(), *rounds.split()]
 
     def churn(options: str) -> list[object]:
         return ["searches/churn.sh", sets, "--warm", 10, *options.split()]
 
-    peers = ["SymphonyQG", "SymphonyQG-L2"]
+    searches = "--sets xlmr250k --parts plain filters scattered curves writes qdrant --warm 20 --rounds 3"
     return {
         "searches": Part(
-            [serving("xlmr250k", "plain filters scattered curves writes qdrant", "--warm 20 --rounds 3")],
+            [["searches/serving.sh", sets, *searches.split()]],
             plots=[sets / "xlmr250k/peers.svg", sets / "xlmr250k/curves.svg"],
             compares=True,
         ),
@@ -50,11 +42,4 @@ def all_parts(folder: Path, datasets: Path) -> dict[str, Part]:
         ),
         "folder": Part([["text/folder.sh"]]),
         "vectordbbench": Part([["clients/vectordbbench.sh"]]),
-        "words": Part([["text/words.sh", "paragraphs", paragraphs], ["text/words.sh", "speed", paragraphs]]),
-        "long": Part([serving("joined1536", "plain qdrant", "--warm 20 --rounds 3 --pairs 7")]),
-        "account": Part([serving("sift1m", "account", "--warm 15 --pairs 7")], stale=[sets / "sift1m/built"]),
-        "indexes": Part(
-            [["indexes/vectors.sh", board, "--sets", *INDEX_SETS, "--only", "AUTO", *peers, "--rounds", 7]],
-            stale=[board / name / it for name in INDEX_SETS for it in ("AUTO.jsonl", "turns.jsonl", "built")],
-        ),
     }
