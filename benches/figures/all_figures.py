@@ -22,15 +22,14 @@ def say(text: str) -> None:
     print(f"figures: {text}", file=sys.stderr, flush=True)
 
 
-def machine(program: Path) -> str:
-    """A table of what has run, and where."""
+def machine() -> str:
+    """A table of when and where the measurements run."""
     described = Path("/proc/cpuinfo").read_text()
     cpu = dict(re.findall(r"(?m)^(model name|cpu family|model|flags)\s*: (.*)", described))
     widest = next((name for flag, name in [("avx512f", "AVX-512"), ("avx2", "AVX2")] if flag in described), "")
     name = f"{cpu['model name']}, family {cpu['cpu family']}, model {cpu['model']}" if "cpu family" in cpu else "unknown"
     facts = {
         "day": datetime.now(UTC).date(),
-        "program": subprocess.check_output([program, "--version"], text=True).splitlines()[0],
         "CPU": name + (f", with {widest}" if widest else ""),
         "cores": len(os.sched_getaffinity(0)),
         "memory": f"{os.sysconf('SC_PHYS_PAGES') * os.sysconf('SC_PAGE_SIZE') / 2**30:.0f} GiB",
@@ -88,7 +87,7 @@ def main() -> int:
             continue
         say(f"measuring {name}")
         began = time.monotonic()
-        (results / "run.md").write_text(machine(program))
+        (results / "run.md").write_text(machine())
         is_whole &= measure(parts[name], program, result)
         say(f"{name} took {(time.monotonic() - began) / 60:.1f} minutes")
     if missing := [name for name in names if not (results / f"{name}.md").exists()]:

@@ -7,7 +7,7 @@ part, and words from the title or the head of exactly one table that the part ha
 import re
 
 TABLE = r"(?:\|.*\n)+"
-PLACE = re.compile(rf"^(<!-- figures: ([\w-]+): (.+) -->\n\n)(?:{TABLE})?", re.MULTILINE)
+PLACE = re.compile(rf"^(<!-- figures: ([\w-]+): (.+) -->\n\n)(?:{TABLE}\n?)?", re.MULTILINE)
 TITLED = re.compile(rf"^(?:([^|\n].*)\n+)?({TABLE})", re.MULTILINE)
 
 
@@ -20,7 +20,7 @@ def filled(page: str, printed: dict[str, str]) -> str:
         tables = [table for title, table in titled if words in title or words in table.splitlines()[0]]
         if len(tables) != 1:
             raise SystemExit(f"figures: the part {part} has {len(tables)} tables with `{words}`, and one is needed")
-        return comment + without_old(tables[0])
+        return comment + without_old(tables[0]) + "\n"
 
     return PLACE.sub(fill, page)
 
