@@ -50,7 +50,7 @@ pub(super) fn convert(page: &str) -> Result<Converted, Unread> {
             if is_navigation(element) { None } else { all.fallback(element) }
         })
         .build();
-    let text = without_escapes(&converter.convert(&with_end_tags(page)).map_err(Unread::damaged)?);
+    let text = without_escapes(&converter.convert(with_end_tags(page)).map_err(Unread::damaged)?);
     // Otherwise a heading would differ from the same title.
     let text = text.replace('\u{a0}', " ");
     let title = title
