@@ -8,6 +8,7 @@ set -euo pipefail
 set_empty_stage() {
     need_vicinal
     scratch=$(mktemp -d "${SCRATCH:-${TMPDIR:-/tmp}}/vicinal-$bench.XXXXXXXX")
+    # shellcheck disable=SC2034 # clear_stage reads it
     server='' writer=''
     trap clear_stage EXIT
 }

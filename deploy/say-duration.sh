@@ -28,6 +28,6 @@ case ${1:-} in
     demo) echo "$(compiling '*/vicinal' 25) The demo then runs for less than a minute." ;;
     check) [[ -d $target/python ]] || echo 'The first check installs its tools, which takes about five minutes.' ;;
     test) echo "$(compiling 'debug/build/vicinal/*/out/e2e-*' 73) All tests then run for $(minutes 66)." ;;
-    build) echo "$(compiling release/vicinal 50)" ;;
+    build) printf '%s\n' "$(compiling release/vicinal 50)" ;;
     *) echo 'name demo, check, test or build' >&2; exit 2 ;;
 esac

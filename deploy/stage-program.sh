@@ -22,6 +22,7 @@ credit() {
     fi
     package=${package%%: *}
     dpkg-query --show --showformat="$(basename "$1")"' is unchanged from the source package ${source:Package} ${source:Version}' "$package"
+    # shellcheck source=/dev/null
     echo " of $(. /etc/os-release && echo "$PRETTY_NAME")."
     install -m 0644 "/usr/share/doc/${package%:*}/copyright" "$docs/LICENSE.${package%:*}"
 }
@@ -31,6 +32,7 @@ install -m 0644 "$tree/LICENSE" "$tree/tests/data/LICENSE.wordnet" "$docs"
 # The symbols stay, so that backtraces name their functions.
 strip --strip-debug -o "$prefix/bin/vicinal" "$program"
 # Unlike RUNPATH, RPATH also holds for the libraries that hwloc needs.
+# shellcheck disable=SC2016 # the loader expands it
 patchelf --force-rpath --set-rpath '$ORIGIN/../lib/vicinal' "$prefix/bin/vicinal"
 chmod 0755 "$prefix/bin/vicinal"
 

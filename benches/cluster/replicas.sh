@@ -37,9 +37,11 @@ load() {
             sleep 0.1
         done
     done
-    "$vicinal" cluster status --wait whole --nodes "$1" >>"$scratch/log" 2>&1
-    "$vicinal" import -c words --metric cosine --limit "${ROWS:-50000}" "$base" >>"$scratch/log" 2>&1
-    "$vicinal" flush -c words --wait-indexed >>"$scratch/log" 2>&1
+    {
+        "$vicinal" cluster status --wait whole --nodes "$1"
+        "$vicinal" import -c words --metric cosine --limit "${ROWS:-50000}" "$base"
+        "$vicinal" flush -c words --wait-indexed
+    } >>"$scratch/log" 2>&1
 }
 
 unload() {

@@ -28,6 +28,7 @@ enter_namespaces() {
 # Runs the script on standard input in a root. Its mounts and processes end with it.
 inside() {
     cp /etc/{hosts,resolv.conf} "$1/etc"
+    # shellcheck disable=SC2016 # the inner shell expands them
     env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin QEMU_CPU=neoverse-n1 DEBIAN_FRONTEND=noninteractive \
         unshare --mount --pid --kill-child sh -ec \
         'mount --rbind /dev "$1/dev"; mount -t proc proc "$1/proc"; exec chroot "$1" bash -euo pipefail -c "$2"' \

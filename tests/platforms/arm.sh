@@ -21,6 +21,7 @@ fetch_libraries() {
     mkdir -p "$libraries.new"
     mmdebstrap --quiet --variant=extract --architectures=arm64 --include=libhwloc-dev,libudev-dev bookworm >"$libraries.tar"
     tar -xf "$libraries.tar" -C "$libraries.new" --transform 's|.*/||' --wildcards '*/lib'{hwloc,udev}'.so*' '*/hwloc.pc'
+    # shellcheck disable=SC2016 # pkg-config expands it
     sed -i 's|^libdir=.*|libdir=${pcfiledir}|' "$libraries.new/hwloc.pc"
     rm "$libraries.tar"
     mv "$libraries.new" "$libraries"
@@ -55,6 +56,7 @@ step_tests() {
     for program in "${programs[@]}"; do
         name=$(basename "${program%-*}")
         echo "$name"
+        # shellcheck disable=SC2086 # TEST may have several names
         env -C "crates/${name#vicinal_}" "${qemu[@]}" "$program" "${skipped[@]}" ${TEST:-} || failed=1
     done
     return $failed
