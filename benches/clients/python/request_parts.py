@@ -24,6 +24,7 @@ TOLERANCE = 1.05
 # A part may take so many more beyond that, because inlining moves instructions between parts.
 MOVED = 1_500
 # A function belongs to the first part that its name fits. What was inlined counts for its caller.
+# The name of a generic function has its type arguments, so it counts for their part.
 PARTS = {
     "the allocator": r"rjem|tcache|arena|rallocx|__rust_(de|re)?alloc|raw_vec",
     "copies of memory": r"mem(cpy|move|set)",
