@@ -32,6 +32,8 @@ fn small_requests_allocate_no_more_than_their_budget() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/clients/budgets.json");
     let budgets: serde_json::Value =
         serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
+    #[cfg(target_os = "linux")]
+    stay_on_one_core();
     let counts = counts();
     for (request, count) in counts {
         let budget = budgets["allocations"][request].as_f64().unwrap();
@@ -40,6 +42,15 @@ fn small_requests_allocate_no_more_than_their_budget() {
             "{counts:?} do not fit benches/clients/budgets.json; a commit that changes it gives the reason"
         );
     }
+}
+
+/// The count of a plain search depends on timing if client and server run at the same moment: two idle
+/// cores give up to six allocations more than one core. Later threads inherit the binding.
+#[cfg(target_os = "linux")]
+fn stay_on_one_core() {
+    let mut cores = rustix::thread::CpuSet::new();
+    cores.set(rustix::thread::sched_getcpu());
+    rustix::thread::sched_setaffinity(None, &cores).expect("it runs there");
 }
 
 /// Counts in all threads of a server. The client has this thread, and an arena of its own.
