@@ -22,7 +22,7 @@ trap clean_up EXIT
 
 check_scripts() {
     local script scripts
-    mapfile -t scripts < <(find . \( -name .git -o -name target \) -prune \
+    mapfile -t scripts < <(find . \( -name .git -o -name target -o -name node_modules \) -prune \
         -o -type f \( -name '*.sh' -o -path ./.ci/run \) -print | sort)
     for script in "${scripts[@]}"; do
         bash -n "$script" || fail "$script is not valid bash"
