@@ -5,7 +5,7 @@
 #   make bench-wheel
 #   VICINAL_DATASETS=FOLDER benches/figures.sh DIR [--parts NAME…] [--help]
 #
-# FOLDER has wordnet384 and SciFact. DIR keeps the Python packages, the sets that are made, and
+# FOLDER has sift1m, wordnet384 and SciFact. DIR keeps the Python packages, the sets that are made, and
 # all that the measurements print. A part that has ended is not measured again for the same program,
 # so a run goes on where the last one ended. The page is written when all parts have ended.
 # VICINAL names the program. With OLD, the measurements in DIR also compare with that program.

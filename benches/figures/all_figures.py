@@ -39,6 +39,11 @@ def machine() -> str:
 
 def measure(part: Part, program: Path, result: Path) -> bool:
     """Writes the result only if all commands succeed. Its plots go beside it."""
+    for path in filter(Path.exists, part.stale):
+        if path.is_dir():
+            shutil.rmtree(path)
+        else:
+            path.unlink()
     environment = os.environ | {"VICINAL": str(program)}
     if not part.compares:
         environment.pop("OLD", None)
@@ -75,7 +80,7 @@ def main() -> int:
     options = parser.parse_args()
     datasets = Path(os.environ.get("VICINAL_DATASETS", "")).resolve()
     if not (datasets / "wordnet384.base.f16.npy").exists():
-        parser.error("set VICINAL_DATASETS to the folder with wordnet384 and SciFact")
+        parser.error("set VICINAL_DATASETS to the folder with sift1m, wordnet384 and SciFact")
     program = options.program.resolve()
     parts = all_parts(options.folder.resolve(), datasets)
     with program.open("rb") as file:
