@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures every figure of docs/benchmarks.md, and writes that page's tables and plots. It takes about
-# three quarters of an hour on two cores. Run nothing else meanwhile.
+# an hour on two cores. Run nothing else meanwhile.
 #
 #   make bench-wheel
 #   VICINAL_DATASETS=FOLDER benches/figures.sh DIR [--parts NAME…] [--help]
