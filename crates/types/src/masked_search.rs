@@ -67,12 +67,6 @@ impl MaskedSearch {
         self.effort as f64 * CODES_PER_CANDIDATE * self.rows as f64 >= (self.passing as f64).powi(2)
     }
 
-    /// Whether so many rows pass that a scan goes through all vertices of a compact graph, in whose order
-    /// the codes lie.
-    pub fn scans_in_order(&self) -> bool {
-        self.passing * 4 >= self.rows * 3
-    }
-
     /// How many of a graph's lists are probed, if that pays. The `k` nearest passing rows lie as far out as
     /// many more of all rows, and the lists that hold them grow with the fourth root of that.
     pub fn probed(&self, lists: u64) -> Option<usize> {

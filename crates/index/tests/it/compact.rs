@@ -1,8 +1,6 @@
 //! The compact graph and short records: their size, their recall, merges, and their stored forms.
 
-use crate::data::{
-    Random, build_as, clustered, exact, l2, mask, open, pool, recall, search, store,
-};
+use crate::data::{Random, build_as, clustered, exact, l2, open, pool, recall, search, store};
 use std::cell::Cell;
 use std::path::Path;
 use vicinal_index::{
@@ -43,31 +41,6 @@ fn it_takes_under_a_third_of_the_rows_and_finds_them_also_under_a_filter() {
     let mut some = Bitmap::new(data.0.len() as usize);
     (0..data.0.len()).step_by(3).for_each(|row| _ = some.insert(row));
     check(&index, &data, Some(&some));
-}
-
-/// Where most rows pass, it goes by the vertices, and equal rows have one together.
-#[test]
-fn a_scan_of_codes_meets_each_passing_row_once() {
-    let mut values = clustered(5_000, 64, 20, 2);
-    values.extend_from_within(100 * 64..1_000 * 64);
-    values.extend_from_within(100 * 64..200 * 64);
-    let (rows, queries) = split(64, &values);
-    let index = build_as(COMPACT, &rows, 2);
-    for percent in [20, 70, 80, 100] {
-        let mut random = Random(percent);
-        let allowed = mask(rows.len(), |_| random.below(100) < percent);
-        let search = Search { allowed: Some(&allowed), ..Search::new(10, 500) };
-        for query in (0..QUERIES).map(|at| queries.row(at)) {
-            let scratch = &mut Scratch::default();
-            let attempt =
-                index.attempt(&rows, query, &search, Guide::Codes, scratch, &Cancel::never());
-            let attempt = attempt.expect("it is not stopped");
-            assert_eq!(attempt.work.estimates, allowed.count() as u64, "{percent} %");
-            let truth = exact(&rows, query, 10, Some(&allowed));
-            let found = attempt.neighbors.expect("it suits all queries");
-            assert_eq!(recall(&found, &truth, Some(&allowed)), 1.0, "{percent} %");
-        }
-    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::steps::{Reach, Steps};
 use crate::machine::share_beyond_caches;
 use crate::{EffortUnit, Indexed, RowCost};
 use std::ops::AddAssign;
-use vicinal_types::{Density, FlatCodes, IndexParams, MaskedSearch};
+use vicinal_types::{Density, FlatCodes, IndexParams};
 
 /// The fixed cost of a search: preparing the query, the first cache misses, and the answer.
 const SEARCH_NANOS: u64 = 2_000;
@@ -72,7 +72,7 @@ impl Cost {
     pub(crate) fn of_codes(passing: u64, compared: u64, index: &Indexed<'_>, row: RowCost) -> Self {
         let (codes, compared) = (passing as f64, compared.min(passing) as f64);
         let bytes = row.bytes as f64;
-        let looked = codes * scanned_code_nanos(passing, index, &row);
+        let looked = codes * code_nanos(index, &row);
         // The expected number of codes that enter the list of the best, if they come in random
         // order.
         let kept = compared * (1.0 + (codes / compared.max(1.0)).max(1.0).ln());
@@ -158,15 +158,6 @@ fn code_nanos(index: &Indexed<'_>, row: &RowCost) -> f64 {
     // They lie in the order of the vertices, not of the rows.
     let waited = share_beyond_caches(index.rows as f64 * bytes) * row.scattered.nanos(bytes);
     waited + (SHARED_NANOS + SHARED_BYTE_NANOS * bytes) * row.speed
-}
-
-/// The same in a scan of the codes of so many rows. If most rows pass, it reads one code after the other.
-fn scanned_code_nanos(passing: u64, index: &Indexed<'_>, row: &RowCost) -> f64 {
-    let is_in_order = MaskedSearch::new(0, 0, index.rows, passing).scans_in_order();
-    if index.shared_bits.is_some() && is_in_order {
-        return CODE_BYTE_NANOS * code_bytes(index, row) + SHARED_NANOS * row.speed;
-    }
-    code_nanos(index, row)
 }
 
 impl AddAssign for Cost {

@@ -154,18 +154,14 @@ impl Graph {
             (ScanCodes::Shared(_), Body::Inlined(_)) => panic!("inlined codes come with bits"),
         };
         nearest.begin(search.effort.max(search.k));
-        let passing = search.passing(self.rows);
-        let is_in_order = matches!(look, Look::Shared { .. })
-            && search.masked(self.rows, passing).scans_in_order();
         let offer = |rows: &[u32]| {
             cancel.check()?;
             work.estimates += rows.len() as u64;
             look.at(rows, nearest);
             Ok(())
         };
-        let looked = if is_in_order {
-            self.offer_by_vertex(search.allowed, rows, offer)
-        } else if let Some(rows) = search.known.and_then(|known| known.listed(passing)) {
+        let passing = search.passing(self.rows);
+        let looked = if let Some(rows) = search.known.and_then(|known| known.listed(passing)) {
             rows.chunks(ROWS_PER_CHECK).try_for_each(offer)
         } else {
             let all;
@@ -189,26 +185,6 @@ impl Graph {
         let mut neighbors = pools.results(nearest.len());
         neighbors.extend(nearest.iter().map(|found| found.neighbor()));
         Ok(Found { neighbors, work: *work })
-    }
-
-    /// Offers the allowed rows in the order of their vertices, a list at a time. `rows` is the memory for these lists.
-    fn offer_by_vertex(
-        &self,
-        allowed: Option<&Bitmap>,
-        rows: &mut Vec<u32>,
-        mut offer: impl FnMut(&[u32]) -> Result<(), Stopped>,
-    ) -> Result<(), Stopped> {
-        self.order.get().chunks(ROWS_PER_CHECK).try_for_each(|some| {
-            rows.clear();
-            rows.extend_from_slice(some);
-            if !self.duplicates.is_empty() {
-                some.iter().for_each(|row| rows.extend_from_slice(self.duplicates.of(*row)));
-            }
-            if let Some(allowed) = allowed {
-                rows.retain(|row| allowed.contains(*row));
-            }
-            offer(rows)
-        })
     }
 }
 

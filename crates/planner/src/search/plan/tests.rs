@@ -1,7 +1,7 @@
 //! Ways through segments as tables.
 
 use super::*;
-use crate::{Calibration, MachineProfile, Route, Verdicts};
+use crate::{Calibration, MachineProfile, Route};
 use vicinal_types::{
     ElementType, FlatCodes, GraphParams, HnswCodes, HnswParams, IndexParams, IvfCodes, IvfParams,
     Metric, VectorType,
@@ -248,25 +248,6 @@ fn a_compact_graph_gathers_unless_nearly_all_or_very_few_rows_pass() {
     assert_eq!([ROWS * 2 / 3, ROWS / 4, ROWS / 8].map(route), [Route::Gather; 3]);
     assert_eq!(ways(&compact(2, ROWS / 50)), [Way::Codes, Way::Survivors]);
     assert_eq!(compact(2, ROWS - 50).best().plan, compact(2, ROWS).best().plan);
-}
-
-#[test]
-fn a_walk_through_many_long_rows_gives_up_into_their_codes() {
-    let rows = 1_000_000;
-    let points = &[(16, 0.96), (32, 0.99)];
-    let calibration = Some(Calibration { k: 10, samples: 1_000, points, visits: &[] });
-    let index = Some(Indexed { shared_bits: Some(2), calibration, ..Indexed::new(GRAPH, rows) });
-    for dim in [384, 768, 3_072] {
-        let vector = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a right type");
-        let row = MachineProfile::TYPICAL.row_cost(vector);
-        for passing in [rows, rows * 4 / 5] {
-            let passing = Density::strewn(passing, rows);
-            let segment = Segment { rows, passing, index, row, is_coded: false };
-            let walk = plan_search(Effort::DEFAULT, 1, &segment).best().climb.unwrap();
-            let next = walk.instead(&Verdicts::default()).map(|next| next.ladder.group.route);
-            assert_eq!(next, Some(Route::Codes), "{dim} dimensions, {} rows", passing.count);
-        }
-    }
 }
 
 #[test]
