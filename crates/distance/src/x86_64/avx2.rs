@@ -1,12 +1,12 @@
 //! Kernels for x86-64 with AVX2, FMA, F16C and POPCNT.
 //!
 //! Plainly: sum += (a[i] - b[i])², or sum += a[i] · b[i]. Tricks: (1) eight
-//! floats or sixteen bytes at a time, (2) fused multiply-add for floats,
-//! multiply-and-add-pairs for integers widened to 16 bits, (3) four sums at
+//! floats at a time, (2) fused multiply-add, (3) four sums at
 //! once, because an addition takes four cycles, (4) the tail goes to the scalar
 //! kernel.
 
 mod bits;
+mod bytes;
 mod codes;
 mod cosine;
 mod fastscan;
@@ -34,10 +34,10 @@ pub(super) const TABLE: Kernels = Kernels {
     dot_bf16: kernel!(dot_bf16, Some(&tiles::DOT_BF16)),
     cosine_f16: kernel!(cosine::cosine_f16, None),
     cosine_bf16: kernel!(cosine::cosine_bf16, None),
-    l2_i8: kernel!(l2_i8, Some(&tiles::L2_I8)),
-    dot_i8: kernel!(dot_i8, Some(&tiles::DOT_I8)),
-    l2_u8: kernel!(l2_u8, Some(&tiles::L2_U8)),
-    dot_u8: kernel!(dot_u8, Some(&tiles::DOT_U8)),
+    l2_i8: Kernel { tiles: Some(&tiles::L2_I8), ..bytes::L2_I8 },
+    dot_i8: Kernel { tiles: Some(&tiles::DOT_I8), ..bytes::DOT_I8 },
+    l2_u8: Kernel { tiles: Some(&tiles::L2_U8), ..bytes::L2_U8 },
+    dot_u8: Kernel { tiles: Some(&tiles::DOT_U8), ..bytes::DOT_U8 },
     hamming: kernel!(hamming, None),
     jaccard: kernel!(codes::jaccard, None),
     l2_u4: kernel!(codes::l2_u4, None),
@@ -135,33 +135,6 @@ fn total_of_floats(sums: __m256) -> f32 {
     _mm_cvtss_f32(sum)
 }
 
-/// Sums `step` over blocks of sixteen bytes widened to 16 bits.
-#[inline]
-#[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn integers(
-    a: &[u8],
-    b: &[u8],
-    widen: impl Fn(__m128i) -> __m256i,
-    step: impl Fn(__m256i, __m256i) -> __m256i,
-    tail: impl Fn(u8, u8) -> i32,
-) -> f32 {
-    let ((a, a_tail), (b, b_tail)) = (a.as_chunks::<16>(), b.as_chunks::<16>());
-    let ((a_pairs, a_rest), (b_pairs, b_rest)) = (a.as_chunks::<2>(), b.as_chunks::<2>());
-    let load = |block: &[u8; 16]| widen(load_bytes(block));
-    let mut sums = [_mm256_setzero_si256(); 2];
-    for (a, b) in a_pairs.iter().zip(b_pairs) {
-        for lane in 0..2 {
-            sums[lane] = _mm256_add_epi32(sums[lane], step(load(&a[lane]), load(&b[lane])));
-        }
-    }
-    for (a, b) in a_rest.iter().zip(b_rest) {
-        sums[0] = _mm256_add_epi32(sums[0], step(load(a), load(b)));
-    }
-    let sum = total(_mm256_add_epi32(sums[0], sums[1]));
-    let rest: i32 = a_tail.iter().zip(b_tail).map(|(&a, &b)| tail(a, b)).sum();
-    (sum + rest) as f32
-}
-
 /// The sum of eight sums.
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
@@ -170,6 +143,16 @@ fn total(sums: __m256i) -> i32 {
     let sum = _mm_add_epi32(sum, _mm_shuffle_epi32::<0b00_00_11_10>(sum));
     let sum = _mm_add_epi32(sum, _mm_shuffle_epi32::<0b00_00_00_01>(sum));
     _mm_cvtsi128_si32(sum)
+}
+
+/// The sum of the lanes of each register.
+#[inline]
+#[target_feature(enable = "avx2,fma,f16c,popcnt")]
+fn totals([a, b, c, d]: [__m256i; 4]) -> __m128i {
+    let pairs = |a, b| _mm256_add_epi32(_mm256_unpacklo_epi32(a, b), _mm256_unpackhi_epi32(a, b));
+    let (ab, cd) = (pairs(a, b), pairs(c, d));
+    let sum = _mm256_add_epi32(_mm256_unpacklo_epi64(ab, cd), _mm256_unpackhi_epi64(ab, cd));
+    _mm_add_epi32(_mm256_castsi256_si128(sum), _mm256_extracti128_si256::<1>(sum))
 }
 
 #[inline]
@@ -211,13 +194,6 @@ fn l2_step(sum: __m256, a: __m256, b: __m256) -> __m256 {
 
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn l2_step_integer(a: __m256i, b: __m256i) -> __m256i {
-    let difference = _mm256_sub_epi16(a, b);
-    _mm256_madd_epi16(difference, difference)
-}
-
-#[inline]
-#[target_feature(enable = "avx2,fma,f16c,popcnt")]
 fn l2_f32(a: &[u8], b: &[u8]) -> f32 {
     floats(a, b, |block| load_f32(block), |sum, a, b| l2_step(sum, a, b), scalar::l2_f32)
 }
@@ -250,34 +226,6 @@ fn l2_bf16(a: &[u8], b: &[u8]) -> f32 {
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 fn dot_bf16(a: &[u8], b: &[u8]) -> f32 {
     floats(a, b, |block| load_bf16(block), |sum, a, b| _mm256_fmadd_ps(a, b, sum), scalar::dot_bf16)
-}
-
-#[inline]
-#[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn l2_i8(a: &[u8], b: &[u8]) -> f32 {
-    let tail = |a: u8, b: u8| (i32::from(a.cast_signed()) - i32::from(b.cast_signed())).pow(2);
-    integers(a, b, |bytes| _mm256_cvtepi8_epi16(bytes), |a, b| l2_step_integer(a, b), tail)
-}
-
-#[inline]
-#[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn dot_i8(a: &[u8], b: &[u8]) -> f32 {
-    let tail = |a: u8, b: u8| i32::from(a.cast_signed()) * i32::from(b.cast_signed());
-    integers(a, b, |bytes| _mm256_cvtepi8_epi16(bytes), |a, b| _mm256_madd_epi16(a, b), tail)
-}
-
-#[inline]
-#[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn l2_u8(a: &[u8], b: &[u8]) -> f32 {
-    let tail = |a: u8, b: u8| (i32::from(a) - i32::from(b)).pow(2);
-    integers(a, b, |bytes| _mm256_cvtepu8_epi16(bytes), |a, b| l2_step_integer(a, b), tail)
-}
-
-#[inline]
-#[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn dot_u8(a: &[u8], b: &[u8]) -> f32 {
-    let tail = |a: u8, b: u8| i32::from(a) * i32::from(b);
-    integers(a, b, |bytes| _mm256_cvtepu8_epi16(bytes), |a, b| _mm256_madd_epi16(a, b), tail)
 }
 
 /// Eight bytes at a time through the scalar population count.

@@ -38,11 +38,7 @@ fn product<const BITS: usize>(levels: &[u8], values: &[u8]) -> i32 {
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 fn products<const BITS: usize>(levels: [&[u8]; 4], values: &[u8]) -> __m128i {
-    let [a, b, c, d] = sums::<BITS, 4>(levels, values);
-    let pairs = |a, b| _mm256_add_epi32(_mm256_unpacklo_epi32(a, b), _mm256_unpackhi_epi32(a, b));
-    let (ab, cd) = (pairs(a, b), pairs(c, d));
-    let sum = _mm256_add_epi32(_mm256_unpacklo_epi64(ab, cd), _mm256_unpackhi_epi64(ab, cd));
-    _mm_add_epi32(_mm256_castsi256_si128(sum), _mm256_extracti128_si256::<1>(sum))
+    super::totals(sums::<BITS, 4>(levels, values))
 }
 
 /// The products of some codes of one length, each still spread over the lanes.

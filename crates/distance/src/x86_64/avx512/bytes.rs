@@ -8,8 +8,8 @@
 
 use super::first;
 use super::packed::totals;
-use crate::kernels::{Kernel, ROWS_AHEAD};
-use crate::prefetch::prefetch;
+use crate::kernels::Kernel;
+use crate::x86_64::byte_rows::kernel_of_fours;
 use std::arch::x86_64::*;
 
 /// The sums that the steps of a row keep apart, so that none waits for another.
@@ -160,48 +160,6 @@ fn term_of_vnni<const L2: bool, const SIGNED: bool>(query: &[u8]) -> i32 {
     };
     let sum = _mm512_reduce_add_epi32(sums_with_vnni(query, [query], step)[0][0]);
     if L2 { sum } else { sum.wrapping_neg() }
-}
-
-/// Makes the loops over rows, and a kernel without tiles. `$fours` is like [`by_vnni`], and `$term` gives
-/// what it leaves out.
-macro_rules! kernel_of_fours {
-    ($features:literal, $l2:literal, $signed:literal, $fours:ident, $term:expr) => {{
-        /// `row` gives the row for each result, and `ask` gets those that come a little later. The last four
-        /// may overlap with those before.
-        #[inline]
-        #[target_feature(enable = $features)]
-        fn each<'a>(query: &[u8], row: impl Fn(usize) -> &'a [u8], ask: impl Fn(usize), out: &mut [f32]) {
-            let Some(last) = out.len().checked_sub(4) else {
-                for (at, key) in out.iter_mut().enumerate() {
-                    *key = pair::<$l2, $signed>(query, row(at));
-                }
-                return;
-            };
-            let term = _mm_set1_epi32($term(query));
-            for next in (0..out.len()).step_by(4) {
-                (next..next + 4).for_each(|at| ask(at + ROWS_AHEAD));
-                let at = next.min(last);
-                let rows = [row(at), row(at + 1), row(at + 2), row(at + 3)];
-                let sums = _mm_add_epi32(totals($fours::<$l2, $signed, 4>(query, rows)), term);
-                // SAFETY: the slice holds four floats; this store needs no alignment.
-                unsafe { _mm_storeu_ps(out[at..][..4].as_mut_ptr(), _mm_cvtepi32_ps(sums)) };
-            }
-        }
-
-        #[target_feature(enable = $features)]
-        fn rows(query: &[u8], rows: &[u8], out: &mut [f32]) {
-            each(query, |at| &rows[at * query.len()..][..query.len()], |_| (), out);
-        }
-
-        #[target_feature(enable = $features)]
-        fn scattered(query: &[u8], rows: &[u8], listed: &[u32], out: &mut [f32]) {
-            let row = |row: &u32| &rows[*row as usize * query.len()..][..query.len()];
-            let ask = |at: usize| listed.get(at).into_iter().for_each(|at| prefetch(row(at)));
-            (0..ROWS_AHEAD).for_each(ask);
-            each(query, |at| row(&listed[at]), ask, out);
-        }
-        Kernel { pair: pair::<$l2, $signed>, rows, scattered, tiles: None }
-    }};
 }
 
 macro_rules! with_vnni {
