@@ -253,6 +253,15 @@ pub(super) struct Heritage<'a> {
     may_be_dense: bool,
 }
 
+/// Memory of a thread that collects candidates.
+#[derive(Default)]
+struct CandidateScratch {
+    scratch: GraphScratch,
+    /// The places of the candidates, and their keys.
+    near: Vec<u32>,
+    keys: Vec<f32>,
+}
+
 struct Of<'a> {
     former: Former<'a>,
     /// The place of every vertex.
@@ -351,14 +360,14 @@ impl<'a> Heritage<'a> {
         out: &mut Vec<Ranked>,
         cancel: &Cancel,
     ) -> Result<(), Stopped> {
-        thread_local!(static SCRATCH: RefCell<(GraphScratch, Vec<u32>)> = RefCell::default());
-        let (own, degree) = (places.sketch.row(place), degree(params));
+        thread_local!(static SCRATCH: RefCell<CandidateScratch> = RefCell::default());
+        let degree = degree(params);
         out.clear();
         let home = self.homes.get(place as usize).copied();
         if home.is_none() {
             self.strays.of(&places.sketch, place, out);
         }
-        let is_mended = SCRATCH.with_borrow_mut(|(scratch, near)| {
+        let is_mended = SCRATCH.with_borrow_mut(|CandidateScratch { scratch, near, keys }| {
             let mut is_mended = home.is_some_and(|(graph, _)| graph == 0)
                 && self.formers[0].former.params().is_some();
             near.clear();
@@ -389,9 +398,9 @@ impl<'a> Heritage<'a> {
             near.sort_unstable();
             near.dedup();
             near.retain(|&other| other != place && other != NO_PLACE);
-            near.iter().for_each(|&other| places.sketch.prefetch(other));
-            let key = |other| places.sketch.comparer().key(own, places.sketch.row(other));
-            out.extend(near.iter().map(|&other| Ranked::new(key(other), other)));
+            keys.resize(near.len(), 0.0);
+            places.sketch.keys_at(place, near, keys);
+            out.extend(keys.iter().zip(&*near).map(|(key, other)| Ranked::new(*key, *other)));
             Ok(is_mended)
         })?;
         match home.filter(|_| is_mended) {
