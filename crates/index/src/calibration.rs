@@ -95,6 +95,26 @@ pub fn calibrate(
     seed: u64,
     cancel: &Cancel,
 ) -> Result<Vec<RecallCurve>, SearchError> {
+    calibrate_unless(index, vectors, pool, wishes, seed, &|_| false, cancel)
+}
+
+/// Tells from the efforts and recalls so far that a curve is known already.
+type IsKnown<'a> = &'a (dyn Fn(&[(u32, f32)]) -> bool + Sync);
+
+/// Like [`calibrate`], but it asks `is_known` after each effort. If so, that curve is left out, and its
+/// higher efforts are not measured. Those take most of the time.
+///
+/// # Errors
+/// As [`calibrate`].
+pub fn calibrate_unless(
+    index: &Index,
+    vectors: &Vectors,
+    pool: &rayon::ThreadPool,
+    wishes: &[Calibration],
+    seed: u64,
+    is_known: IsKnown<'_>,
+    cancel: &Cancel,
+) -> Result<Vec<RecallCurve>, SearchError> {
     let Some((efforts, efforts_among)) = efforts(index) else { return Ok(Vec::new()) };
     let is_coded = matches!(index.inner(), Index::Graph(_));
     let can = |wish: &&Calibration| wish.k > 0 && (is_coded || wish.among.share() >= FEW);
@@ -120,13 +140,17 @@ pub fn calibrate(
             |((wish, wanted), truth): ((&Calibration, &Wanted<'_>), &Vec<Vec<Neighbor>>)| {
                 let queries = &queries[..wanted.queries];
                 let efforts = wanted.mask.map_or(efforts, |_| efforts_among);
-                let of = |efforts: &[u32]| {
+                let of = |efforts: &[u32], is_known: IsKnown<'_>| {
+                    let efforts = Efforts { all: efforts, is_known };
                     curve(index, vectors, queries, truth, wanted, efforts, cancel)
                 };
-                let (mut points, mut visits) = of(efforts)?;
+                let (mut points, mut visits) = of(efforts, is_known)?;
+                if is_known(&points) {
+                    return Ok(None);
+                }
                 let is_plain = wanted.mask.is_none() && wish.k.is_multiple_of(EFFORTS[0] as usize);
                 if is_plain && matches!(index, Index::Graph(_)) && points[0].1 >= RECALL_EASY {
-                    let (easy, mut counted) = of(&EASY_EFFORTS)?;
+                    let (easy, mut counted) = of(&EASY_EFFORTS, &|_| false)?;
                     // An effort that finds enough is the last one measured.
                     counted.resize(easy.len(), visits.first().copied().unwrap_or(0.0));
                     points.splice(..0, easy);
@@ -134,9 +158,9 @@ pub fn calibrate(
                 }
                 let queries = u32::try_from(queries.len()).unwrap_or(u32::MAX);
                 let k = u32::try_from(wish.k).unwrap_or(u32::MAX);
-                Ok(RecallCurve { k, among: wish.among, queries, live: 0, points, visits })
+                Ok(Some(RecallCurve { k, among: wish.among, queries, live: 0, points, visits }))
             };
-        wishes.iter().zip(&wanted).zip(&truths).map(measure).collect()
+        wishes.iter().zip(&wanted).zip(&truths).map(measure).filter_map(Result::transpose).collect()
     })
 }
 
@@ -246,6 +270,13 @@ pub fn visits_of(index: &Index, work: &Work) -> u64 {
 /// Recalls by effort, and the mean visits for the first few efforts.
 type Measured = (Vec<(u32, f32)>, Vec<f32>);
 
+/// The efforts of a curve, and what ends it early.
+#[derive(Clone, Copy)]
+struct Efforts<'a> {
+    all: &'a [u32],
+    is_known: IsKnown<'a>,
+}
+
 /// Measures recall and mean visits at increasing efforts, until recall is high enough.
 fn curve(
     index: &Index,
@@ -253,14 +284,17 @@ fn curve(
     queries: &[Query<'_>],
     truth: &[Vec<Neighbor>],
     wanted: &Wanted<'_>,
-    efforts: &[u32],
+    efforts: Efforts<'_>,
     cancel: &Cancel,
 ) -> Result<Measured, SearchError> {
     let bounds: Vec<_> = truth.iter().map(|truth| bound(truth)).collect();
     let (mut points, mut visits) = (Vec::new(), Vec::new());
     let known = wanted.mask.and_then(|mask| index.know(mask));
     let mut enough = None;
-    for effort in scaled(efforts, index, wanted.k, vectors.len()) {
+    for effort in scaled(efforts.all, index, wanted.k, vectors.len()) {
+        if (efforts.is_known)(&points) {
+            break;
+        }
         if let Some(recall) = enough {
             points.push((effort, recall));
             continue;

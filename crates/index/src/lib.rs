@@ -83,7 +83,9 @@ pub use accelerator::{
     IndexWork, Question, SimulatedAccelerator, are_same_rows, settle,
 };
 pub use ahead::{Ahead, AheadUnit};
-pub use calibration::{Calibration, RowQueries, calibrate, mirrored, recall_of, truths, visits_of};
+pub use calibration::{
+    Calibration, RowQueries, calibrate, calibrate_unless, mirrored, recall_of, truths, visits_of,
+};
 pub use engines::{Faiss, HnswRs};
 pub use error::{IndexError, SearchError};
 pub use far::{Allowed, BuiltLists, Estimates, FarLists, ListPiece, Probe, RowSource, Terms};

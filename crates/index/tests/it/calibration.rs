@@ -4,7 +4,8 @@
 //! and the recall of graphs with so few links then differs by up to 0.2.
 
 use crate::data::{build, build_as, clustered, l2, mean_recall, pool, recall_curve, store};
-use vicinal_index::{Calibration, Index, IndexParams, Progress, calibrate};
+use std::sync::atomic::{AtomicU32, Ordering};
+use vicinal_index::{Calibration, Index, IndexParams, Progress, calibrate, calibrate_unless};
 use vicinal_types::{
     Among, Bitmap, Cancel, ForeignGraph, GraphParams, HnswCodes, HnswParams, IvfCodes, IvfParams,
 };
@@ -110,6 +111,27 @@ fn curves_among_some_rows_predict_searches_under_masks() {
     }
     let again = calibrate(&index, &vectors, &pool(1), &wishes, 7, &Cancel::never());
     assert_eq!(again.expect("not stopped"), curves, "one seed is one curve");
+}
+
+#[test]
+fn a_curve_that_is_known_is_measured_no_further() {
+    let vectors = store(l2(16), &clustered(2_000, 16, 20, 6));
+    let index = build(&vectors, 4, 16, 1);
+    let wish = [Calibration { k: 10, among: Among::All, queries: 50 }];
+    let measure = |known_at: u32| {
+        let highest = AtomicU32::new(0);
+        let is_known = |points: &[(u32, f32)]| {
+            let effort = points.last().map_or(0, |last| last.0);
+            highest.fetch_max(effort, Ordering::Relaxed);
+            effort == known_at
+        };
+        let curves =
+            calibrate_unless(&index, &vectors, &pool(1), &wish, 7, &is_known, &Cancel::never());
+        (curves.expect("not stopped"), highest.into_inner())
+    };
+    assert_eq!(measure(24), (Vec::new(), 24));
+    let whole = calibrate(&index, &vectors, &pool(1), &wish, 7, &Cancel::never());
+    assert_eq!(measure(25), (whole.expect("not stopped"), 1_024));
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use super::origin::Origin;
 use rayon::prelude::*;
 use std::ops::RangeInclusive;
-use vicinal_index::{Calibration, Index, Vectors, calibrate};
+use vicinal_index::{Calibration, Index, Vectors, calibrate_unless};
 use vicinal_planner::Ledger;
 use vicinal_segment::{AUDITED_TOGETHER, Auditing, Auditor};
 use vicinal_types::{Among, Cancel, RecallCurve, Result};
@@ -21,6 +21,9 @@ const HUNDREDS_ONE_IN: usize = 8;
 
 /// Curves hold if a new measurement misses so many times as much. Its luck is about an eighth.
 const SAME_TIMES: RangeInclusive<f32> = 0.7..=1.15;
+
+/// That is first judged at this effort. The higher ones would take seven times as long, and have few of the misses.
+const CHECKED_EFFORT: u32 = 128;
 
 /// Up to so many times, the misses in the ledger are multiplied alike. Beyond that it is measured anew,
 /// since one factor says little about each class.
@@ -61,7 +64,8 @@ impl Measuring<'_> {
         if let Some(known) = known.take_if(|_| main.is_some_and(|main| main.kept_count() == rows)) {
             return Ok(known);
         }
-        let curves = calibrate(index, vectors, pool, &CALIBRATION, seed, cancel)?;
+        let is_known = |points: &[_]| known.as_ref().is_some_and(|known| known.holds_by(points));
+        let curves = calibrate_unless(index, vectors, pool, &CALIBRATION, seed, &is_known, cancel)?;
         if let Some(known) = known.and_then(|known| known.checked_by(&curves)) {
             return Ok(known);
         }
@@ -85,9 +89,19 @@ impl Measuring<'_> {
 }
 
 impl Measured {
-    /// What holds for an index with these curves, unless they differ too much from the known ones.
+    /// Whether the first points of a new curve suffice to show that the known one holds.
+    fn holds_by(&self, points: &[(u32, f32)]) -> bool {
+        let is_same =
+            |known: &RecallCurve| SAME_TIMES.contains(&missed_times(&known.points, points));
+        points.last().is_some_and(|(effort, _)| *effort == CHECKED_EFFORT)
+            && self.curves.first().is_some_and(is_same)
+    }
+
+    /// What holds for an index with these curves, unless they differ too much from the known ones. It has
+    /// none if its first points have confirmed those.
     fn checked_by(self, curves: &[RecallCurve]) -> Option<Self> {
-        let times = missed_times(self.curves.first()?, curves.first()?);
+        let known = self.curves.first()?;
+        let times = curves.first().map_or(1.0, |new| missed_times(&known.points, &new.points));
         if SAME_TIMES.contains(&times) {
             return Some(self);
         }
@@ -98,11 +112,10 @@ impl Measured {
 }
 
 /// How many times as much a new curve misses, over the efforts that both have.
-fn missed_times(known: &RecallCurve, new: &RecallCurve) -> f32 {
-    let missed = |of: &RecallCurve, other: &RecallCurve| {
-        let is_shared = |point: &&(u32, f32)| other.points.iter().any(|of| of.0 == point.0);
-        of.points.iter().filter(is_shared).map(|(_, recall)| 1.0 - recall).sum::<f32>()
-            + MISSED_ANYWAY
+fn missed_times(known: &[(u32, f32)], new: &[(u32, f32)]) -> f32 {
+    let missed = |of: &[(u32, f32)], other: &[(u32, f32)]| {
+        let is_shared = |point: &&(u32, f32)| other.iter().any(|of| of.0 == point.0);
+        of.iter().filter(is_shared).map(|(_, recall)| 1.0 - recall).sum::<f32>() + MISSED_ANYWAY
     };
     missed(new, known) / missed(known, new)
 }
@@ -126,6 +139,23 @@ mod tests {
         let known = Measured { curves: vec![curve(&[(10, 0.85), (16, 0.95)])], ledger };
         let checked = known.checked_by(&[curve(points)])?;
         Some((checked.ledger.classes[&class][0].rows.missed * 100.0).round() / 100.0)
+    }
+
+    #[test]
+    fn the_low_efforts_confirm_a_curve_once_they_are_all_measured() {
+        let curves = vec![curve(&[(10, 0.85), (64, 0.97), (128, 0.98), (256, 0.99)])];
+        let known = Measured { curves: curves.clone(), ledger: Ledger::default() };
+        assert!(known.holds_by(&[(10, 0.84), (64, 0.97), (128, 0.98)]));
+        assert!(!known.holds_by(&[(10, 0.85), (64, 0.97)]), "too early");
+        assert!(
+            !known.holds_by(&[(10, 0.83), (64, 0.95), (128, 0.96)]),
+            "some rows are lost at all efforts"
+        );
+        assert!(
+            !known.holds_by(&[(10, 0.85), (64, 0.97), (128, 0.98), (256, 0.99)]),
+            "the whole curve decides"
+        );
+        assert_eq!(known.checked_by(&[]).map(|kept| kept.curves), Some(curves));
     }
 
     #[test]
