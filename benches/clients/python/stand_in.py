@@ -33,6 +33,10 @@ class Handler:
         }
 
     def service(self, call: Any) -> Any:
+        if call.method.startswith("/vicinal.multiplex."):
+            # It has no streams, so every client makes plain calls.
+            return None
+
         def answer(request: bytes, _: object) -> bytes:
             if call.method not in self.answers and call.method.startswith("/vicinal."):
                 self.answers[call.method] = self.vicinal.unary_unary(call.method)(request)
