@@ -450,7 +450,7 @@ pub fn mirrored(vectors: &Vectors, row: u32, other: u32) -> Vec<u8> {
 /// Picks at most `sample` distinct rows, ascending. In graphs, copies share a vertex, so only rows
 /// without copies are picked. A graph of records allows a few copies.
 fn rows(index: &Index, rows: u32, sample: usize, seed: u64) -> Vec<u32> {
-    let mut queries: Vec<u32> = if sample >= rows as usize {
+    let queries = if sample >= rows as usize {
         (0..rows).collect()
     } else {
         let numbers = (0..).map(|at: u64| mix(mix(seed).wrapping_add(at)));
@@ -460,6 +460,11 @@ fn rows(index: &Index, rows: u32, sample: usize, seed: u64) -> Vec<u32> {
         )]
         numbers.map(|number| (number % u64::from(rows)) as u32).take(sample).collect()
     };
+    fair_rows(index, rows, queries)
+}
+
+/// Those of some rows that can be hidden from a search. A copy gives way to the first of its equals.
+fn fair_rows(index: &Index, rows: u32, mut queries: Vec<u32>) -> Vec<u32> {
     if let Index::Graph(graph) = index {
         let firsts = graph.duplicates().vertices_of_all(rows);
         queries.iter_mut().for_each(|row| *row = firsts[*row as usize]);

@@ -12,7 +12,7 @@ use truths::true_neighbors;
 use vicinal_index::{
     Index, RowQueries, Scratch, Search, SearchError, Vectors, recall_of, visits_of,
 };
-use vicinal_planner::{Audit, Indexed, Rivalry, Route};
+use vicinal_planner::{Audit, Indexed, Ladder, Rivalry, Route};
 use vicinal_types::{Bitmap, Cancel, Result};
 
 /// The stored rows that share one pass over all rows.
@@ -134,21 +134,31 @@ impl Auditing<'_> {
     /// # Errors
     /// If it is stopped, or an engine fails.
     pub fn plain_rows(&self, k: usize, seed: u64) -> Result<Vec<Audit>, SearchError> {
-        let rows = self.vectors.len();
-        let ladder = Indexed::new(self.index.params(), rows.into()).ladder(k, rows.into());
-        self.rows(&Setting { ladder, allowed: None, rows }, seed, &mut Scratch::default())
+        let Self { index, vectors, cancel, .. } = *self;
+        self.plain(k, &RowQueries::draw(index, vectors, None, AUDITED_TOGETHER, seed, cancel)?)
+    }
+
+    /// The same for a batch of chosen rows.
+    ///
+    /// # Errors
+    /// If it is stopped, or an engine fails.
+    pub fn chosen_rows(&self, k: usize, rows: &[u32]) -> Result<Vec<Audit>, SearchError> {
+        self.plain(k, &RowQueries::of(self.index, self.vectors, rows, self.cancel)?)
+    }
+
+    fn plain(&self, k: usize, queries: &RowQueries<'_>) -> Result<Vec<Audit>, SearchError> {
+        let rows = self.vectors.len().into();
+        let ladder = Indexed::new(self.index.params(), rows).ladder(k, rows);
+        self.rows(&ladder, queries, &mut Scratch::default())
     }
 
     fn rows(
         &self,
-        setting: &Setting,
-        seed: u64,
+        ladder: &Ladder,
+        rows: &RowQueries<'_>,
         scratch: &mut Scratch,
     ) -> Result<Vec<Audit>, SearchError> {
         let Self { auditor, index, vectors, cancel } = *self;
-        let Setting { ladder, allowed, .. } = setting;
-        let rows =
-            RowQueries::draw(index, vectors, allowed.as_deref(), AUDITED_TOGETHER, seed, cancel)?;
         let wanted = ladder.group.wanted();
         let mut audits = Vec::new();
         for (at, truth) in rows.truths(wanted, cancel)?.iter().enumerate() {
@@ -175,7 +185,10 @@ impl Auditing<'_> {
         let all = match batch {
             Batch::Queries(all) => all,
             Batch::Rows { setting, seed } => {
-                self.rows(setting, *seed, scratch)?
+                let allowed = setting.allowed.as_deref();
+                let rows =
+                    RowQueries::draw(index, vectors, allowed, AUDITED_TOGETHER, *seed, cancel)?;
+                self.rows(&setting.ladder, &rows, scratch)?
                     .iter()
                     .for_each(|audit| auditor.book_row(audit));
                 return Ok(());

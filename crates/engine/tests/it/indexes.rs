@@ -7,6 +7,7 @@ mod growing;
 mod json_paths;
 mod learning;
 mod ledgers;
+mod new_topics;
 mod partial_index;
 mod promises;
 mod scalar_indexes;

@@ -1,6 +1,6 @@
 //! Stored rows as the queries of audits.
 
-use super::{Query, TWINS_MAX, queries, rows, search_without, truths};
+use super::{Query, TWINS_MAX, fair_rows, queries, rows, search_without, truths};
 use crate::search::Target;
 use crate::{Attempt, Guide, Index, Neighbor, Scratch, Search, SearchError, Vectors};
 use vicinal_types::{Bitmap, Cancel, Stopped};
@@ -37,6 +37,21 @@ impl<'a> RowQueries<'a> {
         }
         let allowed_count = allowed.as_ref().map(Bitmap::count);
         Ok(Self { index, vectors, queries, allowed, allowed_count })
+    }
+
+    /// Takes these rows, as searches among all others.
+    ///
+    /// # Errors
+    /// [`Stopped`] when `cancel` says so.
+    pub fn of(
+        index: &'a Index,
+        vectors: &'a Vectors,
+        rows: &[u32],
+        cancel: &Cancel,
+    ) -> Result<Self, Stopped> {
+        let queries =
+            queries(index, vectors, &fair_rows(index, vectors.len(), rows.to_vec()), cancel)?;
+        Ok(Self { index, vectors, queries, allowed: None, allowed_count: None })
     }
 
     /// The `k` true neighbours of each query.

@@ -2,7 +2,7 @@
 
 use super::class::{Class, Group, Lead, Route, Sorter};
 use super::ladder::RUNGS;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use vicinal_types::Standing;
 
 /// Beyond so many audits of a cell, older ones fade.
@@ -180,6 +180,17 @@ impl Ledger {
                 book(led, audit.sorter.rivalry.bar);
             }
         }
+    }
+
+    /// Books the audits of stored rows that have come, and now make up a `share` of the index. Earlier
+    /// audits of rows lose as much of their weight, in the groups that get new ones.
+    pub fn book_new_rows(&mut self, audits: &[Audit], share: f32) {
+        let groups = BTreeSet::from_iter(audits.iter().flat_map(|audit| audit.group().twins()));
+        for (_, cells) in self.classes.iter_mut().filter(|(class, _)| groups.contains(&class.group))
+        {
+            cells.iter_mut().for_each(|cell| cell.rows = cell.rows.times(1.0 - share));
+        }
+        audits.iter().for_each(|audit| self.book(audit));
     }
 
     fn cells(&mut self, class: Class) -> &mut [Cell; RUNGS] {

@@ -96,6 +96,13 @@ fn a_search_for_one_row_goes_by_what_was_missed_of_the_nearest() {
 }
 
 #[test]
+fn new_rows_take_their_share_of_the_audits() {
+    let mut ledger = rows(500);
+    ledger.book_new_rows(&vec![audit(Route::Walk, standing(0.67), 6); 250], 0.5);
+    assert_eq!(walk(&ledger, 0.67), (6, Some(Grounds::Rows(500))));
+}
+
+#[test]
 fn neither_rows_nor_queries_are_outvoted() {
     let query = |whole| Audit { is_row: false, ..audit(Route::Walk, standing(0.67), whole) };
     assert_eq!(walk(&booked(rows(30), 5_000, &query(0)), 0.67).0, 3);

@@ -1,5 +1,5 @@
 //! The recall curve and the first ledger of a new index. Measuring takes as long as a small merge, so an
-//! index keeps those of the graph that it was made from, if they still hold.
+//! index keeps those of the graph that it was made from, if they still hold. Only its new rows are then audited.
 
 use super::origin::Origin;
 use rayon::prelude::*;
@@ -66,7 +66,9 @@ impl Measuring<'_> {
         }
         let is_known = |points: &[_]| known.as_ref().is_some_and(|known| known.holds_by(points));
         let curves = calibrate_unless(index, vectors, pool, &CALIBRATION, seed, &is_known, cancel)?;
-        if let Some(known) = known.and_then(|known| known.checked_by(&curves)) {
+        if let Some((mut known, main)) = known.and_then(|known| known.checked_by(&curves)).zip(main)
+        {
+            self.audit_new_rows(&main.other_rows(vectors.len()), &mut known.ledger)?;
             return Ok(known);
         }
         let ledger = if curves.is_empty() { Ledger::default() } else { self.ledger(AUDITED_ROWS)? };
@@ -85,6 +87,25 @@ impl Measuring<'_> {
         let mut ledger = Ledger::default();
         audits.iter().flatten().for_each(|audit| ledger.book(audit));
         Ok(ledger)
+    }
+
+    /// Gives some rows the part of a ledger's audits that they would have in a new one. They may be a new topic,
+    /// which is harder than the earlier rows of its classes. The curve of all rows does not show that.
+    fn audit_new_rows(&self, new: &[u32], ledger: &mut Ledger) -> Result<()> {
+        let Self { index, vectors, pool, cancel, .. } = *self;
+        let auditing = Auditing { auditor: &Auditor::default(), index, vectors, cancel };
+        let rows = vectors.len() as usize;
+        let count = AUDITED_ROWS.min(rows / AUDITED_ONE_IN) * new.len() / rows;
+        let spread = |count| Vec::from_iter((0..count).map(|at| new[at * new.len() / count]));
+        let tens = spread(count);
+        let hundreds = spread(count / HUNDREDS_ONE_IN);
+        let batches = tens.par_chunks(AUDITED_TOGETHER).map(|rows| auditing.chosen_rows(10, rows));
+        let batches = batches.chain(
+            hundreds.par_chunks(AUDITED_TOGETHER).map(|rows| auditing.chosen_rows(100, rows)),
+        );
+        let audits: Vec<_> = pool.install(|| batches.collect::<Result<_, _>>())?;
+        ledger.book_new_rows(&audits.concat(), new.len() as f32 / rows as f32);
+        Ok(())
     }
 }
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use vicinal_index::{Extension, Former, GrowingRecords, Index, RowMap};
 use vicinal_segment::{BuiltIndex, IndexRef, SealedView};
-use vicinal_types::ColumnId;
+use vicinal_types::{Bitmap, ColumnId};
 
 /// A graph over a segment, some of whose rows go into a new segment.
 pub(crate) struct Origin<'a> {
@@ -56,6 +56,14 @@ impl<'a> Origin<'a> {
     /// The number of its rows in the new segment.
     pub(crate) fn kept_count(&self) -> usize {
         self.kept.count()
+    }
+
+    /// Those of the new segment's `rows` that come from elsewhere, ascending.
+    pub(crate) fn other_rows(&self, rows: u32) -> Vec<u32> {
+        let mut others = Bitmap::full(rows as usize);
+        let own = (0..).take(self.rows).filter_map(|row| self.kept.get(row));
+        own.for_each(|row| _ = others.remove(row));
+        others.iter().collect()
     }
 
     /// This graph, if it was measured and the new graph is walked in the same way.
