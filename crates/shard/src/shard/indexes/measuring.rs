@@ -75,11 +75,16 @@ impl Measuring<'_> {
         Ok(Measured { curves, ledger })
     }
 
+    /// So many audits of rows, or fewer in a small index.
+    fn affordable(&self, count: usize) -> usize {
+        count.min(self.vectors.len() as usize / AUDITED_ONE_IN)
+    }
+
     /// Audits about so many stored rows.
     pub(super) fn ledger(&self, count: usize) -> Result<Ledger> {
         let Self { index, vectors, pool, seed, cancel } = *self;
         let auditing = Auditing { auditor: &Auditor::default(), index, vectors, cancel };
-        let tens = count.min(vectors.len() as usize / AUDITED_ONE_IN) / AUDITED_TOGETHER;
+        let tens = self.affordable(count) / AUDITED_TOGETHER;
         let batches = (0..tens + tens / HUNDREDS_ONE_IN).into_par_iter().map(|batch| {
             auditing.plain_rows(if batch < tens { 10 } else { 100 }, seed ^ (batch as u64) << 56)
         });
@@ -95,7 +100,7 @@ impl Measuring<'_> {
         let Self { index, vectors, pool, cancel, .. } = *self;
         let auditing = Auditing { auditor: &Auditor::default(), index, vectors, cancel };
         let rows = vectors.len() as usize;
-        let count = AUDITED_ROWS.min(rows / AUDITED_ONE_IN) * new.len() / rows;
+        let count = self.affordable(AUDITED_ROWS) * new.len() / rows;
         let spread = |count| Vec::from_iter((0..count).map(|at| new[at * new.len() / count]));
         let tens = spread(count);
         let hundreds = spread(count / HUNDREDS_ONE_IN);
