@@ -4,7 +4,7 @@
 //! index searched. All kinds share the pools of buffers and the rivals.
 
 use crate::flat::FlatScratch;
-use crate::graph::inlined::{Extension, GraphScratch, Vicinity};
+use crate::graph::inlined::{Extension, Graph, GraphScratch, Vicinity};
 use crate::graph::layered::HnswScratch;
 use crate::graph::paged::PagedScratch;
 use crate::ivf::IvfScratch;
@@ -53,6 +53,11 @@ impl Scratch {
     /// [kept](crate::Search::keeps_vicinity) for the present query.
     pub fn take_vicinity(&mut self, extension: &Extension) -> Option<Vicinity> {
         self.kinds.graph.vicinities.take(extension.base())
+    }
+
+    /// Forgets where the last walk over a graph has ended, so that no walk through an extension goes on from there.
+    pub fn forget_vicinity(&mut self, base: &Graph) {
+        self.kinds.graph.vicinities.forget_of(base.id);
     }
 
     /// Puts a vicinity back, for other extensions of the same base.

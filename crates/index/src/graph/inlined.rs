@@ -96,7 +96,7 @@ const HOT_ORDER_BYTES_MIN: usize = 1 << 20;
 /// A graph as it is stored and searched.
 #[derive(Clone, Debug)]
 pub struct Graph {
-    id: GraphId,
+    pub(crate) id: GraphId,
     params: GraphParams,
     rows: u32,
     body: Body,

@@ -13,7 +13,8 @@ use crate::scratches::Buffers;
 use crate::sealed::{PartialIndex, SealedView};
 use std::sync::Arc;
 use vicinal_index::{
-    Attempt, Guide, Index, KeyRange, KnownRows, Search as IndexSearch, SearchError, Vectors, Work,
+    Attempt, Guide, Index, KeyRange, KnownRows, Scratch, Search as IndexSearch, SearchError,
+    Vectors, Work,
 };
 use vicinal_planner::{Climb, EffortUnit, Prediction, Recall, SearchPlan};
 use vicinal_types::{Bitmap, Result, Stopped};
@@ -158,17 +159,25 @@ impl Question {
                 .search(vectors, query, &search, &mut buffers.scratch, &self.cancel)?
                 .into());
         };
+        // A walk that has given up may have ended anywhere. Only one that answers leaves its vicinity.
+        let forget_vicinity = |scratch: &mut Scratch| {
+            if let Index::Graph(graph) = index {
+                scratch.forget_vicinity(graph);
+            }
+        };
         let find: Find<'_> = &|effort, guide: Guide<'_>, scratch| {
+            forget_vicinity(scratch);
             let search = IndexSearch { k: climb.ladder.group.wanted(), effort, ..search };
             index.attempt(vectors, query, &search, guide, scratch, &self.cancel)
         };
         let gauge = auditor.gauge(vectors);
-        self.climb(
-            climb,
-            &Climbing { query, auditor, gauge, rows: vectors.len(), allowed, vicinity: None },
-            find,
-            buffers,
-        )
+        let climbing =
+            Climbing { query, auditor, gauge, rows: vectors.len(), allowed, vicinity: None };
+        let attempt = self.climb(climb, &climbing, find, buffers)?;
+        if attempt.neighbors.is_none() {
+            forget_vicinity(&mut buffers.scratch);
+        }
+        Ok(attempt)
     }
 
     /// The `k` nearest rows in the wanted key range, found by calling `find` for more and more rows.

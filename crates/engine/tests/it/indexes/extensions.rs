@@ -201,3 +201,29 @@ fn rows_in_memory_are_linked_to_a_merged_graph_before_searches_see_it() {
         "each merge ended before the rows were linked"
     );
 }
+
+/// A walk that gives up may have ended anywhere, so the fresh rows near the query need not be listed there.
+#[test]
+fn no_search_goes_on_from_a_walk_that_has_given_up() {
+    let engine = loaded(&SimDisk::new(1), Compaction::OnRequest);
+    upsert(&engine, 0..FRESH, ROWS, &USUAL);
+    await_extension(&engine);
+    teach(&engine);
+    let mut given_up = 0;
+    for number in 0..QUERIES {
+        // It is as far from the mean as the rows are, but spreads in all directions.
+        let hash = |at: usize| xxh3_64_with_seed(&at.to_le_bytes(), number.cast_unsigned() << 32);
+        let stranger = (0..DIM).map(|at| (hash(at) % 2_201) as f32 / 1_000.0 - 1.1).collect();
+        let said = explain(&engine, Search::new(VectorInput::Floats(stranger), 10), true);
+        let [sealed, fresh] = &said.segments[..] else { panic!("{said:?}") };
+        if sealed.ways[sealed.chosen].reason.contains("so it scanned") {
+            given_up += 1;
+            let work = fresh.analysis.as_ref().expect("it was analysed").work;
+            // A walk of its own first expands 24 vertices of the base.
+            let is_scanned = work.estimates + work.distances >= FRESH.cast_unsigned();
+            assert!(work.expanded >= 24 || is_scanned, "{number}: {work:?}");
+        }
+    }
+    assert!(given_up >= 10, "only {given_up} walks have given up");
+    engine.close();
+}

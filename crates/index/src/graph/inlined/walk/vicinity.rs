@@ -67,6 +67,11 @@ impl Vicinities {
         self.0.iter_mut().for_each(|vicinity| vicinity.graph = GraphId::default());
     }
 
+    pub(crate) fn forget_of(&mut self, graph: GraphId) {
+        let own = self.0.iter_mut().filter(|vicinity| vicinity.graph == graph);
+        own.for_each(|vicinity| vicinity.graph = GraphId::default());
+    }
+
     pub(crate) fn take(&mut self, graph: GraphId) -> Option<Vicinity> {
         let at = self.0.iter().position(|vicinity| vicinity.graph == graph)?;
         Some(self.0.swap_remove(at))
