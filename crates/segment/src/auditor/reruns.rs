@@ -108,11 +108,47 @@ pub(crate) fn reruns_until(
         let (Attempt { neighbors, work }, standing) = run_once(ladder, rung, find, scratch)?;
         let keys = keys(neighbors.as_deref().unwrap_or_default());
         neighbors.into_iter().for_each(|rows| scratch.give_back(rows));
-        let is_last = finds_all(&keys, truth);
+        // The last search stands for all higher rungs, with its class. A beam below the wanted rows may leave
+        // a vertex of the way there in the last place, so that an easy query looks like a hard one.
+        let is_settled =
+            !ladder.group.route.walks() || ladder.effort(rung) >= ladder.group.wanted();
+        let is_last = is_settled && finds_all(&keys, truth);
         reruns.push(standing.map(|standing| Rerun { standing, keys, visits: visits_of(&work) }));
         if is_last {
             break;
         }
     }
     Ok(reruns)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_planner::EffortUnit;
+
+    /// The last keys of an audit's searches, all of which find the whole answer. A walk gleans most of it, and
+    /// has a far vertex in its last place until its beam covers the ten rows.
+    fn lasts(route: Route) -> Vec<f32> {
+        let truth = Vec::from_iter((0..10).map(|row| Neighbor { row, key: 0.5 }));
+        let find: Find<'_> = &|effort, guide, _| {
+            if let Guide::Walk(judge) = guide {
+                let mut next = Some(effort);
+                while let Some(beam) = next {
+                    let last = if beam < 10 { 0.9 } else { 0.5 };
+                    next = judge(Standing { first: 0.5, last, passing_links: None, vertices: 0 });
+                }
+            }
+            Ok(Attempt { neighbors: Some(truth.clone()), work: Work::default() })
+        };
+        let ladder = Ladder::new(route, EffortUnit::Candidates, 10, 10_000, 10_000);
+        let reruns = reruns(&ladder, &truth, find, |_| 0, &mut Scratch::default());
+        let reruns = reruns.expect("it is not stopped").into_iter().flatten();
+        reruns.map(|rerun| rerun.standing.last).collect()
+    }
+
+    #[test]
+    fn a_walk_stands_for_higher_rungs_only_once_its_class_is_settled() {
+        assert_eq!(lasts(Route::Walk), [0.9, 0.9, 0.5]);
+        assert_eq!(lasts(Route::Codes), [0.5]);
+    }
 }
