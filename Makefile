@@ -225,7 +225,7 @@ packages: deps ## Builds the wheel, the .deb and the archive into dist/, with pr
 	deploy/pgo/build.sh
 	deploy/build-packages.sh
 
-packages-check: packages ## Installs them in clean roots and from git (slow; root and debootstrap)
+packages-check: packages ## Installs them in clean roots and from git (slow; needs root)
 	deploy/check-packages.sh $(CHECKS)
 
 workflows-check: ## Checks the workflows of GitHub and the script that publishes (actionlint from conda-forge)

@@ -116,8 +116,7 @@ check_nvrtc() {
     [[ $final_stage == *NVIDIA_DRIVER_CAPABILITIES=compute* ]] \
         || fail "$dockerfile does not ask the container toolkit for the driver"
     mkdir "$folder"
-    if ! python3 -m pip --disable-pip-version-check download --quiet --no-deps \
-        --only-binary=:all: --dest "$folder" "$wheel" 2>/dev/null; then
+    if ! deploy/pip-download.sh "$folder" --no-deps "$wheel" 2>/dev/null; then
         echo "SKIPPED the NVRTC of $dockerfile: $wheel cannot be had from PyPI"
         return
     fi

@@ -4,7 +4,7 @@
 #   deploy/check-packages.sh [CHECK...]
 #
 #   archive  runs in a root that has nothing but glibc; needs root
-#   debian   the wheel, then the .deb, in a clean Debian without libhwloc; needs root and debootstrap
+#   debian   the wheel, then the .deb, in a clean Debian without libhwloc; needs root
 #   pythons  the client's tests on each interpreter in PYTHONS, and with the oldest numpy
 #   git      pip and cargo install the last commit from a git URL; compiles the server
 #
@@ -52,12 +52,12 @@ check_archive() {
 }
 
 check_debian() {
-    command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
+    "$tree/deploy/install-deps.sh" --roots
     debootstrap --variant=minbase --include=ca-certificates,python3-venv bookworm debian ${MIRROR:+"$MIRROR"} >debootstrap.log \
         || fail "debootstrap failed: $(tail -n 3 debootstrap.log)"
     [[ -z $(find debian -name 'libhwloc*') ]] || fail "the clean root has libhwloc"
     cp "$dist"/*.{whl,deb} "$tree/tests/data/wordnet10k.parquet" "$tree/clients/python/examples/tour.py" debian/srv
-    python3 -m pip download --quiet --only-binary :all: --python-version 3.11 --dest debian/srv numpy pathspec pyyaml
+    "$tree/deploy/pip-download.sh" debian/srv --python-version 3.11 numpy pathspec pyyaml
     within_a_minute inside debian bash -euo pipefail <<'END'
 python3 -m venv /opt/env
 /opt/env/bin/pip install --quiet --no-index /srv/*.whl

@@ -3,7 +3,7 @@
 # later. Does nothing, quickly, when everything is there. Run by `make deps`.
 # On macOS it only looks for the compilers. The bash there is 3.2.
 #
-#   deploy/install-deps.sh [--faiss | --arm | --browser | --network | --pooler | --proxy]
+#   deploy/install-deps.sh [--faiss | --arm | --browser | --network | --pooler | --proxy | --roots]
 #
 # --faiss: also what the feature `faiss` needs, on Debian 12, Ubuntu 24.04 and later.
 # --arm: also a cross compiler and an emulator, for the checks of ARM.
@@ -11,6 +11,7 @@
 # --network: only ip and nft, which the tests of partitions use.
 # --pooler: only PgBouncer, which the tests of Postgres use.
 # --proxy: only nginx, which the tests of the Python client use.
+# --roots: only debootstrap, which the checks of the packages use.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -26,18 +27,19 @@ case ${1:-} in
     '') ;;
     --faiss) packages+=("${faiss_packages[@]}") ;;
     --arm) packages+=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap) ;;
-    --browser | --network | --pooler | --proxy)
+    --browser | --network | --pooler | --proxy | --roots)
         packages=()
         [[ $1 == --browser ]] && wanted=(chromium curl) || wanted=(ip:iproute2 nft:nftables)
         [[ $1 != --pooler ]] || wanted=(/usr/sbin/pgbouncer:pgbouncer)
         [[ $1 != --proxy ]] || wanted=(/usr/sbin/nginx:nginx)
+        [[ $1 != --roots ]] || wanted=(/usr/sbin/debootstrap:debootstrap)
         for program in "${wanted[@]}"; do
             command -v "${program%:*}" >/dev/null || packages+=("${program#*:}")
         done
         is_for_tests=yes
         ((${#packages[@]} > 0)) || exit 0
         ;;
-    *) printf 'deps: unknown option %s; there are --faiss, --arm, --browser, --network, --pooler and --proxy\n' "$1" >&2; exit 1 ;;
+    *) printf 'deps: unknown option %s; there are --faiss, --arm, --browser, --network, --pooler, --proxy and --roots\n' "$1" >&2; exit 1 ;;
 esac
 
 say() { printf 'deps: %s\n' "$*"; }

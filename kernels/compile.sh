@@ -14,8 +14,7 @@ nvrtc() {
     if [[ ! -e $folder/ready ]]; then
         rm -rf "$folder"
         mkdir -p "$folder"
-        if ! python3 -m pip --disable-pip-version-check download --quiet --no-deps \
-            --only-binary=:all: --dest "$folder" "$package==$version"; then
+        if ! deploy/pip-download.sh "$folder" --no-deps "$package==$version"; then
             echo "libnvrtc $version cannot be had from PyPI here: kernels are not compiled" >&2
             return 1
         fi

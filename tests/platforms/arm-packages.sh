@@ -76,8 +76,8 @@ make_packages() {
     # An emulator would take minutes to compress the symbols of an unoptimised program.
     aarch64-linux-gnu-strip "$builder/src/target/dist/vicinal"
     # The root does not have this machine's settings of pip.
-    python3 -m pip download --quiet --disable-pip-version-check --only-binary :all: --python-version 3.11 \
-        --platform=manylinux{2014,_2_28}_aarch64 --dest "$builder/wheels" numpy "$(grep -o 'uv==[0-9.]*' deploy/python-env.sh)" \
+    deploy/pip-download.sh "$builder/wheels" --python-version 3.11 \
+        --platform=manylinux{2014,_2_28}_aarch64 numpy "$(grep -o 'uv==[0-9.]*' deploy/python-env.sh)" \
         --requirement={deploy,clients/python}/packaging-requirements.txt
     inside "$builder" <<<'PIP_NO_INDEX=1 PIP_FIND_LINKS=/wheels UV_OFFLINE=1 UV_FIND_LINKS=/wheels /src/deploy/build-packages.sh'
 }
