@@ -82,6 +82,16 @@ pub struct Flags {
     connection: Connection,
 }
 
+impl Flags {
+    /// Names what a command acts on: a server, or with --database only that database of it.
+    fn scope_on(&self, server: impl std::fmt::Display) -> String {
+        match &self.connection.database {
+            Some(database) => format!("database `{database}` of {server}"),
+            None => server.to_string(),
+        }
+    }
+}
+
 /// Runs the command.
 pub fn run(command: &Command) -> Result<(), Failure> {
     block_on(async {
@@ -120,7 +130,10 @@ async fn status(flags: &Flags) -> Result<(), Failure> {
         return output::json(&json!({ "roles": Vec::from_iter(roles.iter().map(role_json)) }));
     }
     if roles.is_empty() {
-        return output::line("This server is no standby, and takes writes.");
+        return output::line(match &flags.connection.database {
+            Some(database) => format!("Database `{database}` is no standby, and takes writes."),
+            None => "This server is no standby, and takes writes.".to_owned(),
+        });
     }
     roles.iter().try_for_each(shown::print)
 }
@@ -138,7 +151,7 @@ async fn promote(mut asked: PromoteRequest, flags: &Flags, asks: bool) -> Result
                 "the primary has just answered; `vicinal standby switch-over` would lose nothing",
             );
         }
-        if !confirmed(&format!("promote {}", client.address()), "promote")? {
+        if !confirmed(&format!("promote {}", flags.scope_on(client.address())), "promote")? {
             return Err(Failure::new("nothing was promoted"));
         }
     }
@@ -156,8 +169,9 @@ async fn promote(mut asked: PromoteRequest, flags: &Flags, asks: bool) -> Result
     }
     let already = if before.is_none() { "already " } else { "" };
     output::line(format_args!(
-        "{already}promoted at {}: this server now accepts writes from clients, and refuses those of `vicinal sync`",
-        shown::time(role.promoted_us)
+        "{already}promoted at {}: {} now accepts writes from clients, and refuses those of `vicinal sync`",
+        shown::time(role.promoted_us),
+        flags.scope_on("this server")
     ))?;
     warnings.into_iter().for_each(output::note);
     output::note("keep clients from the other site, and demote it as soon as it answers");
@@ -166,7 +180,8 @@ async fn promote(mut asked: PromoteRequest, flags: &Flags, asks: bool) -> Result
 
 async fn demote(flags: &Flags, asks: bool) -> Result<(), Failure> {
     let client = flags.connection.connect().await?;
-    if asks && !confirmed(&format!("make {} refuse all writes", client.address()), "demote")? {
+    let scope = flags.scope_on(client.address());
+    if asks && !confirmed(&format!("make {scope} refuse all writes"), "demote")? {
         return Err(Failure::new("nothing was demoted"));
     }
     let mut asked = DemoteRequest::default();
@@ -181,7 +196,7 @@ async fn demote(flags: &Flags, asks: bool) -> Result<(), Failure> {
         );
     }
     if role.source_id.is_empty() {
-        output::line("demoted: this server refuses writes")?;
+        output::line(format_args!("demoted: {} refuses writes", flags.scope_on("this server")))?;
         let back = if role.successor_id.is_empty() {
             "; until then, a promotion takes this back"
         } else {
@@ -207,16 +222,17 @@ fn print_switched(switched: &Switched, flags: &Flags) -> Result<(), Failure> {
         );
     }
     let address = &flags.connection.address;
+    let scope = flags.scope_on(address);
     output::line(match paused_s {
         Some(seconds) => format!(
-            "switched in {seconds:.1} s: {address} has all writes of the primary, and takes new ones"
+            "switched in {seconds:.1} s: {scope} has all writes of the primary, and takes new ones"
         ),
-        None => format!("{address} was already promoted at {}", shown::time(role.promoted_us)),
+        None => format!("{scope} was already promoted at {}", shown::time(role.promoted_us)),
     })?;
     warnings.into_iter().for_each(output::note);
     output::note(format_args!(
         "{} refuses writes; point the clients at {address}, and run `vicinal sync --standby{}` the other way round",
-        role.source,
+        flags.scope_on(&role.source),
         if role.has_access { " --access" } else { "" }
     ));
     Ok(())

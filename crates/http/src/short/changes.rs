@@ -67,7 +67,9 @@ pub(super) async fn changes(
     let request = v1::ChangesRequest {
         database,
         collection,
-        cursor: cursor.map_err(|_| at("cursor", "it is not that of an answer"))?,
+        cursor: cursor.map_err(|_| {
+            at("cursor", "it is malformed; send it as the feed, an export or a snapshot gave it")
+        })?,
         since_us: since.as_deref().map(timestamp).transpose().map_err(|of| at("since", of))?,
         ago_us: ago_ms.map(|millis| millis.saturating_mul(1_000)),
         filter: asked.filter(None, filtered).await?,

@@ -199,7 +199,10 @@ fn the_role_of_one_database_leaves_the_others_alone() {
     say(&pair.standby, WRITE);
     tells(&pair.standby, &format!("{WRITE} --database shop"), &["error", "is a standby"]);
     tells(&pair.standby, "standby promote", &["error", "`shop`"]);
-    say(&pair.standby, "standby promote --database shop");
+    let scope = "database `shop` of this server";
+    tells(&pair.standby, "standby promote --database shop", &[&format!("{scope} now accepts")]);
+    tells(&pair.primary, "standby status --database shop", &["Database `shop` is no standby"]);
+    tells(&pair.primary, "standby demote --database shop", &[&format!("{scope} refuses writes")]);
     pair.follow("--once --overwrite", &["error", "was promoted"]);
 }
 
