@@ -309,7 +309,8 @@ def wear(scratch: Path) -> None:
     far = load(node.start(), "far", "far")
 
     def answer(at: int) -> object:
-        hits = far.search(queries[at], columns="text")
+        # The effort for a recall changes as the server learns, and some hits with it.
+        hits = far.search(queries[at], columns="text", effort=32)
         return list(hits.ids), list(hits.scores), list(hits["text"])
 
     first, end = [answer(at) for at in range(len(queries))], time.monotonic() + seconds
