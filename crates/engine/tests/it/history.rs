@@ -1,5 +1,6 @@
 //! The past where the simulations do not reach: counts, limits, room, other releases, and erased bytes.
 
+use crate::blocking::Blocking as _;
 use crate::cluster::rig::{Cluster, until};
 use crate::crash::past::{erasure, undrop};
 use crate::crash::scheduler::work;
@@ -189,6 +190,30 @@ fn a_past_that_is_damaged_or_has_met_an_earlier_release_is_refused() {
         refused(count_since(&engine, micros), OUT_OF_REACH);
         assert_eq!(contents(&engine), rows);
         assert_eq!(count_since(&engine, slip(&engine, moment)).expect("a new past"), [12, 0, 0]);
+    }
+}
+
+#[test]
+fn of_clones_at_once_one_gets_the_name_and_none_is_told_to_drop_it() {
+    const CLONES: usize = 4;
+    let (_, engine) = engine();
+    insert(&engine, &range(0..20), 0).expect("an insert");
+    let start = std::sync::Barrier::new(CLONES);
+    for round in 0..10 {
+        let name = format!("copy{round}");
+        let copy = || {
+            start.wait();
+            points(&engine).clone_as(&name, None, &Cancel::never())
+        };
+        let outcomes = std::thread::scope(|scope| {
+            [(); CLONES].map(|()| scope.spawn(copy)).map(|it| it.join().expect("no panic"))
+        });
+        let refusals = Vec::from_iter(outcomes.into_iter().filter_map(Result::err));
+        assert_eq!(refusals.len(), CLONES - 1, "{refusals:?}");
+        for refusal in refusals {
+            assert!(refusal.message().ends_with("give the copy another with `into`"), "{refusal}");
+        }
+        assert_eq!(engine.count("", &name).expect("a count"), 20);
     }
 }
 

@@ -102,13 +102,7 @@ impl Engine {
 
     fn check_free(&self, database: &str, name: &str) -> Result<()> {
         self.catch_up()?;
-        let taken = |_| {
-            Err(Error::new(
-                ErrorKind::AlreadyExists,
-                format!("the name `{name}` is taken; give the copy another with `into`"),
-            ))
-        };
-        self.collection(database, name).map_or(Ok(()), taken)
+        self.collection(database, name).map_or(Ok(()), |_| Err(name_taken(name)))
     }
 
     fn install_clone(
@@ -151,7 +145,10 @@ impl Engine {
         let (rows, id) = (adds.rows, CollectionId::default());
         let newcomer = Collection { shard_count: 0, id, database, schema_version, spec, notes };
         let _until_created = self.share(&newcomer, Coming { adds, ..Coming::default() })?;
-        self.found_clone(command, &mut leases, staged, cancel)?;
+        // The catalogue's advice is to drop what has the name, which would lose another request's rows.
+        self.found_clone(command, &mut leases, staged, cancel).map_err(|error| {
+            if error.kind() == ErrorKind::AlreadyExists { name_taken(name) } else { error }
+        })?;
         let positions =
             staged.iter().map(|(at, of)| (at.group, of.moment.unwrap_or(of.position.0))).collect();
         Ok(Cloned { rows, positions, aliases, lacks_ttl })
@@ -268,4 +265,8 @@ impl Engine {
             label.shard.slots,
         ))
     }
+}
+
+fn name_taken(name: &str) -> Error {
+    Error::already_exists(format!("the name `{name}` is taken; give the copy another with `into`"))
 }

@@ -32,6 +32,8 @@ pub struct RestoreAs {
 /// [`install`](Self::install) is called.
 pub struct Staging {
     engine: Engine,
+    /// The name that the collection gets.
+    name: String,
     /// A folder for each shard, in the order of their slots.
     dirs: Vec<PathBuf>,
     names: BTreeSet<String>,
@@ -106,6 +108,7 @@ impl Engine {
         }
         let mut staging = Staging {
             engine: self.clone(),
+            name: newcomer.spec.name.clone(),
             dirs: Vec::new(),
             names: packs.keys().cloned().collect(),
             paths: BTreeMap::new(),
@@ -254,6 +257,9 @@ impl Staging {
         if let Err(error) = &outcome {
             self.is_handed_on = !is_refusal(error.kind());
         }
+        if outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::AlreadyExists) {
+            return Err(taken_meanwhile(&self.name));
+        }
         let CatalogueOutcome::Created(id) = outcome? else {
             return Err(Error::internal("a restore came to something else than a collection"));
         };
@@ -339,6 +345,13 @@ fn shards_to_restore(
         staged_names(state, root).map(|(names, applied)| ((slots, names), (slots, applied)))
     };
     collection.states().into_iter().map(of_shard).collect()
+}
+
+/// The catalogue's advice is to drop what has the name, which would lose the other request's rows.
+fn taken_meanwhile(name: &str) -> Error {
+    Error::already_exists(format!(
+        "another request took the name `{name}` while the snapshot's files were copied, so they were not restored; if that was no restore of the same collection, restore under another name"
+    ))
 }
 
 fn unknown_file(name: &str) -> Error {

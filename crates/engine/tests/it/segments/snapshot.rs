@@ -130,6 +130,21 @@ fn a_snapshot_is_of_its_moment_and_outlives_what_is_done_to_the_original() {
 }
 
 #[test]
+fn the_loser_of_two_restores_is_not_told_to_drop_the_collection_of_the_winner() {
+    let (disk, source) = engine();
+    let kept = take(&source);
+    let loser = source.stage(&kept.collection, &named("copy"), 0).expect("a free name");
+    restore(&source, &kept, &named("copy")).expect("the first to end");
+    let error = loser.install().expect_err("the name is taken");
+    assert_eq!(error.kind(), ErrorKind::AlreadyExists);
+    assert!(error.message().contains("another request took the name `copy`"), "{error}");
+    assert!(!error.message().contains("drop"), "{error}");
+    assert_eq!(source.count("", "copy").expect("the winner's collection"), 0);
+    assert_eq!(disk.list(Path::new("data/staging")).expect("a directory"), [""; 0]);
+    source.close();
+}
+
+#[test]
 fn the_files_of_a_snapshot_on_a_real_disk_outlive_a_merge_and_a_drop() {
     let directory = tempfile::tempdir().expect("a directory");
     let data = directory.path().join("data");
