@@ -14,6 +14,7 @@ use super::store::{Answers, unanimous};
 use crate::catalogue::CatalogueCommand;
 use crate::peers::format::{StoreAsk, from_json};
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_storage::Bug;
@@ -101,14 +102,15 @@ impl Sweep {
     fn ask(self, owner: &Owner, cancel: &Cancel) {
         let cluster = Arc::clone(&self.cluster);
         let tiers = cluster.background.tiers();
-        let listed = match tiers.fence(owner, cancel).and_then(|()| tiers.list(cancel)) {
-            Ok(listed) => listed,
-            Err(error) => return self.end(Err(error)),
-        };
-        let (index, mut groups) = cluster.catalogue.read(|state| {
-            let places = state.collections().flat_map(|(_, entry)| entry.places.iter());
-            (state.applied().index, places.map(|place| place.group).collect::<Vec<_>>())
-        });
+        match tiers.fence(owner, cancel).and_then(|()| tiers.list(cancel)) {
+            Ok(listed) => self.ask_names(listed),
+            Err(error) => self.end(Err(error)),
+        }
+    }
+
+    fn ask_names(self, listed: Vec<String>) {
+        let cluster = Arc::clone(&self.cluster);
+        let (index, mut groups) = self.shards();
         let mut nodes = cluster.all_nodes();
         if Bug::SweepSkipsNode.is_on(&*cluster.condition.disk) {
             nodes.pop();
@@ -117,6 +119,10 @@ impl Sweep {
         let count = move |answers: Result<Answers>| {
             self.then(move |sweep, cancel| {
                 let nodes = answers.and_then(|answers| names_of(answers, &groups));
+                // A shard that was dropped or split meanwhile is not one whose replicas are lost.
+                if nodes.is_err() && sweep.is_any_gone(&groups) {
+                    return sweep.ask_names(listed);
+                }
                 let tiers = sweep.cluster.background.tiers();
                 let swept = nodes.and_then(|nodes| tiers.sweep(&listed, &nodes, cancel));
                 sweep.end(swept);
@@ -124,6 +130,19 @@ impl Sweep {
         };
         let ask = StoreAsk::Names { index };
         cluster.ask_store(nodes, ask, &cluster.within(NAMES_TIME), Box::new(count));
+    }
+
+    /// The position of the catalogue, and the shards that it has there.
+    fn shards(&self) -> (u64, Vec<GroupId>) {
+        self.cluster.catalogue.read(|state| {
+            let places = state.collections().flat_map(|(_, entry)| entry.places.iter());
+            (state.applied().index, places.map(|place| place.group).collect())
+        })
+    }
+
+    fn is_any_gone(&self, groups: &[GroupId]) -> bool {
+        let present = BTreeSet::from_iter(self.shards().1);
+        groups.iter().any(|group| !present.contains(group))
     }
 
     fn end(self, outcome: Result<Swept>) {

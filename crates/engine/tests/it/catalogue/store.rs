@@ -120,6 +120,28 @@ fn a_sweep_is_skipped_with_its_reason_while_the_store_is_away() {
 }
 
 #[test]
+fn a_sweep_that_meets_a_drop_at_any_step_is_not_skipped() {
+    for steps in 0.. {
+        let site = Site::new();
+        let engine = site.packed();
+        litter(&site.store);
+        assert_eq!(site.sweep(&engine), None);
+        site.clock.advance(HOUR);
+        engine.step(Ticker);
+        let step = || [Log, Apply, Job(JobKind::Store)].into_iter().any(|it| engine.step(it));
+        let is_over = !(0..steps).all(|_| step());
+        engine.drop_collection("", NAME, None).expect("a drop");
+        settle(&engine);
+        assert_eq!(engine.cluster_status().skipped_sweep, None, "after {steps} steps");
+        assert!(site.store.removed().contains(&GARBAGE.to_owned()), "after {steps} steps");
+        if is_over {
+            assert!(steps > 4, "a sweep has four jobs");
+            break;
+        }
+    }
+}
+
+#[test]
 fn a_claim_that_was_committed_before_a_crash_gets_its_object_at_the_next_sweep() {
     let site = Site::new();
     let engine = site.start();
