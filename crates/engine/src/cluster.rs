@@ -25,7 +25,7 @@ pub(crate) use keeper::Keeper;
 pub(crate) use leading::Applied;
 pub(crate) use splitter::{Outdated, start_splitter};
 pub(crate) use store::{Answers, LostRows, unanimous};
-pub(crate) use sweeps::names_of;
+pub(crate) use sweeps::{names_of, without_lasting_refusal};
 
 use crate::catalogue::{Catalogue, CatalogueCommand, Group};
 use crate::options::EngineOptions;

@@ -13,7 +13,9 @@ use vicinal_cluster::Freshness;
 use vicinal_segment::SegmentView;
 use vicinal_shard::{Reply, Shard};
 use vicinal_tier::{NodeNames, StoredPack};
-use vicinal_types::{Cancel, CollectionId, Error, GroupId, NodeId, Result, RowId, TenantKey};
+use vicinal_types::{
+    Cancel, CollectionId, Error, ErrorKind, GroupId, NodeId, Result, RowId, TenantKey,
+};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The longest time that a job gets, whatever its caller allows.
@@ -24,6 +26,10 @@ const LOOK_TIME: Duration = Duration::from_secs(20);
 
 /// The lost rows of one shard and pack that are named. The others are only counted.
 const LOST_NAMES_MAX: usize = 65_536;
+
+/// The kind of error by which a node says that it cannot name its packs until it restarts. Only nodes
+/// see it: [`unanimous`] makes every refusal `Unavailable`.
+pub(super) const LASTING_REFUSAL: ErrorKind = ErrorKind::Corrupt;
 
 /// For each shard, the count of the rows that it has lost with a pack, and the names of the first.
 pub(crate) type LostRows = BTreeMap<u64, (u64, Vec<(RowId, Option<TenantKey>)>)>;
@@ -221,7 +227,10 @@ impl Cluster {
         names.names.extend(self.background.tiers().names());
         // After a failed commit the disk may have a manifest with other names than the one in memory.
         // That is checked last, since a merge holds its pack until its commit has failed.
-        self.replicas(None)?.iter().try_for_each(|(_, shard)| shard.files().check_manifest())?;
+        for (_, shard) in self.replicas(None)? {
+            let checked = shard.files().check_manifest();
+            checked.map_err(|error| Error::new(LASTING_REFUSAL, error.to_string()))?;
+        }
         Ok(names)
     }
 

@@ -10,7 +10,7 @@
 
 use super::Cluster;
 use super::leading::Verdict;
-use super::store::{Answers, unanimous};
+use super::store::{Answers, LASTING_REFUSAL, unanimous};
 use crate::catalogue::CatalogueCommand;
 use crate::peers::format::{StoreAsk, from_json};
 use parking_lot::Mutex;
@@ -26,6 +26,8 @@ const STEP_TIME: Duration = Duration::from_secs(1_800);
 
 /// The time that the nodes have for their names.
 const NAMES_TIME: Duration = Duration::from_secs(30);
+
+const NO_NAMES: &str = "does not tell which packs it needs";
 
 /// This node's sweeps. Rank: a leaf.
 #[derive(Default)]
@@ -53,6 +55,14 @@ impl Sweeps {
 }
 
 impl Cluster {
+    /// The position of the catalogue, and the shards that it has there.
+    pub(crate) fn declared_shards(&self) -> (u64, Vec<GroupId>) {
+        self.catalogue.read(|state| {
+            let places = state.collections().flat_map(|(_, entry)| entry.places.iter());
+            (state.applied().index, places.map(|place| place.group).collect())
+        })
+    }
+
     pub(super) fn sweep_if_due(self: &Arc<Self>) {
         let tiers = self.background.tiers();
         let leads = || self.node.status(GroupId::CATALOGUE).is_some_and(|status| status.is_leader);
@@ -110,7 +120,7 @@ impl Sweep {
 
     fn ask_names(self, listed: Vec<String>) {
         let cluster = Arc::clone(&self.cluster);
-        let (index, mut groups) = self.shards();
+        let (index, mut groups) = cluster.declared_shards();
         let mut nodes = cluster.all_nodes();
         if Bug::SweepSkipsNode.is_on(&*cluster.condition.disk) {
             nodes.pop();
@@ -132,16 +142,8 @@ impl Sweep {
         cluster.ask_store(nodes, ask, &cluster.within(NAMES_TIME), Box::new(count));
     }
 
-    /// The position of the catalogue, and the shards that it has there.
-    fn shards(&self) -> (u64, Vec<GroupId>) {
-        self.cluster.catalogue.read(|state| {
-            let places = state.collections().flat_map(|(_, entry)| entry.places.iter());
-            (state.applied().index, places.map(|place| place.group).collect())
-        })
-    }
-
     fn is_any_gone(&self, groups: &[GroupId]) -> bool {
-        let present = BTreeSet::from_iter(self.shards().1);
+        let present = BTreeSet::from_iter(self.cluster.declared_shards().1);
         groups.iter().any(|group| !present.contains(group))
     }
 
@@ -167,10 +169,19 @@ impl Drop for Sweep {
     }
 }
 
+/// Fails if a node will not tell its names until it restarts, so that asking again is of no use.
+pub(crate) fn without_lasting_refusal(mut answers: Answers) -> Result<Answers> {
+    let lasting = answers.extract_if(.., |(_, answer)| {
+        answer.as_ref().is_err_and(|error| error.kind() == LASTING_REFUSAL)
+    });
+    unanimous(lasting.collect(), NO_NAMES)?;
+    Ok(answers)
+}
+
 /// The names of all nodes, if every shard has a replica among them. The packs of a shard whose nodes
 /// were removed stay until it is given up.
 pub(crate) fn names_of(answers: Answers, groups: &[GroupId]) -> Result<Vec<NodeNames>> {
-    let answers = unanimous(answers, "does not tell which packs it needs")?;
+    let answers = unanimous(answers, NO_NAMES)?;
     let nodes = answers.iter().map(|bytes| from_json(bytes)).collect::<Result<Vec<NodeNames>>>()?;
     match groups.iter().find(|group| !nodes.iter().any(|node| node.applied.contains_key(&group.0)))
     {

@@ -10,21 +10,22 @@ use crate::admin::snapshot::Kin;
 use crate::catalogue::{
     CatalogueCommand, ErasedDrop, ErasedFamily, ErasureCommand, Names, database_name,
 };
-use crate::cluster::names_of;
+use crate::cluster::{names_of, without_lasting_refusal};
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::peers::format::StoreAsk;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_shard::{ErasureScope, Reply, Shard, ShardErasure};
 use vicinal_tier::NodeNames;
 use vicinal_types::{
     Cancel, CollectionId, Error, ErrorKind, GroupId, NodeId, Result, SegmentId, TenantKey,
 };
 
-/// How often the nodes are asked for their packs. That waits a minute for a replica that is behind.
-const NAMINGS_MAX: usize = 1_200;
+/// How long the nodes are asked for their packs while a replica is behind, or cannot tell yet.
+const NAMING_TIME: Duration = Duration::from_secs(60);
 
 /// A replica, and the index up to which its deleted rows go.
 type ErasedShard = (Arc<Shard>, u64);
@@ -272,14 +273,13 @@ impl Engine {
             before.iter().any(|node| node.applied.get(group) > Some(applied))
         };
         let mut failure = Error::unavailable("a replica is far behind its leader; try again");
-        for _ in 0..NAMINGS_MAX {
-            let (index, groups) = self.catalogue().read(|state| {
-                let places = state.collections().flat_map(|(_, entry)| entry.places.iter());
-                (state.applied().index, Vec::from_iter(places.map(|place| place.group)))
-            });
+        let patience = self.cluster().within(NAMING_TIME);
+        while patience.check().is_ok() {
+            let (index, groups) = self.cluster().declared_shards();
             let nodes = self.cluster().all_nodes();
             nodes.iter().try_for_each(|node| self.check_awaited(*node, cancel))?;
-            match names_of(self.ask_nodes(nodes, StoreAsk::Names { index }, cancel)?, &groups) {
+            let answers = self.ask_nodes(nodes, StoreAsk::Names { index }, cancel)?;
+            match names_of(without_lasting_refusal(answers)?, &groups) {
                 Ok(all) if all.iter().flat_map(|node| &node.applied).any(is_behind) => {}
                 Ok(all) => return Ok(all),
                 Err(error) => failure = error,

@@ -5,6 +5,7 @@ use super::warnings::Warnings;
 use crate::blocking::Blocking as _;
 use crate::crash::change::Change;
 use crate::crash::driver::Driver;
+use crate::crash::past::erasure;
 use crate::crash::points::{crash_everywhere, record};
 use crate::crash::scheduler::Scheduler;
 use crate::crash::script::Script;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{EngineThread, JobKind, Write};
 use vicinal_storage::{DiskCall, SimDisk};
-use vicinal_types::{RequestId, TestClock};
+use vicinal_types::{Clock as _, CollectionSpec, ErrorKind, RequestId, TestClock};
 
 #[test]
 fn a_restore_does_not_share_its_folder_with_an_earlier_one_when_the_clock_repeats() {
@@ -53,6 +54,34 @@ fn a_flush_that_meets_a_drop_does_not_complain() {
         assert!(engine.collection("", NAME).is_err(), "no file {dropped_at} was written");
         assert_eq!(warnings.take(), [""; 0]);
     }
+}
+
+#[test]
+fn an_erasure_fails_at_once_if_a_failed_manifest_hides_which_packs_are_needed() {
+    let (disk, scheduler) = (SimDisk::new(1), Scheduler::new(1));
+    let driver =
+        Driver { scheduler: Some(Arc::clone(&scheduler)), ..Driver::default() }.with_store(1);
+    let engine = driver.open(&disk).expect("an empty disk");
+    engine.create_collection("", driver.spec.clone(), None).expect("a right declaration");
+    let other = CollectionSpec { name: "other".to_owned(), ..driver.spec.clone() };
+    engine.create_collection("", other, None).expect("a right declaration");
+    let failing = disk.clone();
+    disk.watch(move |call, path| {
+        if call == DiskCall::Rename && path.to_string_lossy().contains("groups/1/MANIFEST") {
+            failing.fail_sync(1);
+        }
+    });
+    insert(&engine, &range(0..50), 0).expect("rows");
+    scheduler.pass(&engine, Duration::from_secs(30));
+    disk.watch(|_, _| ());
+    assert_eq!(disk.struck().map(|(call, _)| call), Some(DiskCall::SyncDir));
+    let began = scheduler.clock.now();
+    let error = engine.erase(&erasure("other"), &scheduler.begin_call()).expect_err("no names");
+    assert_eq!(error.kind(), ErrorKind::Unavailable);
+    assert!(error.to_string().contains("takes nothing until a restart"), "{error}");
+    let waited = scheduler.clock.now() - began;
+    assert!(waited < Duration::from_secs(30), "it has waited {waited:?}");
+    engine.close();
 }
 
 #[test]
