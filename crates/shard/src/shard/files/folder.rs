@@ -95,8 +95,11 @@ impl Files {
 }
 
 /// Removes a folder that holds only garbage. If that fails, the next start tries again.
+///
+/// The removal is synced, or a power failure could bring back a manifest whose packs are gone.
 pub(crate) fn remove_folder(disk: &dyn Disk, dir: &Path) {
-    if let Err(error) = disk.remove_dir_all(dir)
+    let parent = dir.parent().expect("the folder is inside the data directory");
+    if let Err(error) = disk.remove_dir_all(dir).and_then(|()| disk.sync_dir(parent))
         && error.kind() != std::io::ErrorKind::NotFound
     {
         tracing::warn!("{} is left for the next start to remove: {error}", dir.display());

@@ -12,6 +12,7 @@
 //! A crash before step 2 is durable leaves an unreferenced folder, which the next start removes.
 //! After that, every start repeats steps 3 to 5 until step 4 has happened.
 
+use super::folder::remove_folder;
 use super::load::{open_segment, open_state};
 use super::manifest::{Body, SegmentEntry, counter_of, file_name};
 use crate::transfers::unusable;
@@ -165,9 +166,8 @@ pub fn install(
         }
         store.commit(&body.encode())?;
     }
-    let is_there = disk.exists(staged).map_err(|error| unusable(staged, error))?;
-    if is_there && let Err(error) = disk.remove_dir_all(staged) {
-        tracing::warn!("{} is left for the next start to remove: {error}", staged.display());
+    if disk.exists(staged).map_err(|error| unusable(staged, error))? {
+        remove_folder(&**disk, staged);
     }
     Ok(())
 }

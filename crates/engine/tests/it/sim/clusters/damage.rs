@@ -101,3 +101,19 @@ fn a_split_whose_command_is_given_up_keeps_every_row() {
     }
     assert!(damaged > 4, "the command is in only {damaged} logs");
 }
+
+/// Its manifest would name packs that sweeps have removed since.
+#[test]
+fn a_power_failure_does_not_bring_back_a_fork_that_its_child_has_taken() {
+    let run = Run::alone(|_| ());
+    run.hurry();
+    insert(&run.engine(1), &range(0..ROWS), 0).expect("rows");
+    run.declare_shards(2);
+    run.wait_for_shards(1, 2);
+    run.pass(5_000);
+    let disk = run.0.lock().host(NodeId(1)).disk.fork(0);
+    disk.crash_leaving(Survivors::Nothing);
+    let mut forked = disk.paths();
+    forked.retain(|path| path.starts_with("data/groups/fork-2"));
+    assert!(forked.is_empty(), "{forked:?}");
+}
