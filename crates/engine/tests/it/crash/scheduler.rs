@@ -82,6 +82,8 @@ struct State {
     /// The token of the current call, and the steps that it has waited.
     cancel: Cancel,
     waited: u32,
+    /// How many engines were opened.
+    starts: u128,
     /// The power fails so many calls after the next call of this thread.
     ambush: Option<(EngineThread, u64)>,
     events: Vec<Event>,
@@ -97,6 +99,7 @@ impl Scheduler {
             running: Vec::new(),
             cancel: Cancel::never(),
             waited: 0,
+            starts: 0,
             ambush: None,
             events: Vec::new(),
         });
@@ -120,7 +123,8 @@ impl Scheduler {
             }
         });
         let (clock, scheduler) = (self.clock.clone(), Arc::clone(self));
-        Engine::open_by_hand(EngineOptions { clock, ..options }, move |engine| {
+        let entropy = self.state.lock().next_entropy(options.entropy);
+        Engine::open_by_hand(EngineOptions { clock, entropy, ..options }, move |engine| {
             scheduler.while_waiting(engine);
         })
     }
@@ -233,6 +237,14 @@ impl State {
         self.weights.extend(JOBS.map(|kind| (Job(kind), draw([1, 8, 64]))));
         self.weights.extend(store.iter().map(|_| (Job(JobKind::Store), draw([1, 8, 64]))));
         self.store = store;
+    }
+
+    /// A server has other entropy at each start. Without that, two starts at one time of the clock
+    /// would give their packs the same ids.
+    fn next_entropy(&mut self, first: [u8; 16]) -> [u8; 16] {
+        let entropy = u128::from_le_bytes(first) ^ self.starts;
+        self.starts += 1;
+        entropy.to_le_bytes()
     }
 
     /// The threads that can take a step. During a flush that leaves out merges, which would wait

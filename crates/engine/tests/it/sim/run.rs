@@ -188,7 +188,12 @@ impl<'a> Run<'a> {
         let is_cut_off =
             self.draw.has_store && self.is_stopping && error.kind() == ErrorKind::Unavailable;
         let has_cause = self.is_troubled || is_cut_off || error.retry_hint().is_some();
-        assert!(has_cause && !is_grave, "{:?} without a cause: {error}", error.kind());
+        assert!(
+            has_cause && !is_grave,
+            "{:?} without a cause: {error}; it logs {:?}",
+            error.kind(),
+            self.warnings.take()
+        );
     }
 
     pub(super) fn write(&mut self, step: Step) {
