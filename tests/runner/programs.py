@@ -56,7 +56,13 @@ def build() -> Build:
     tests.sort(key=lambda m: ("test" not in m["target"]["kind"], -os.path.getsize(m["executable"])))
     programs = [program for test in tests for program in programs_of(test, artifacts)]
     programs.append(examples_in_docs(artifacts))
-    return Build(programs, Path(tests[0]["executable"]).parents[1])
+    return Build(programs, folder_of_profile(artifacts))
+
+
+def folder_of_profile(artifacts: list[dict[str, Any]]) -> Path:
+    """cargo promises this folder as the place of binaries. Test programs lie anywhere beneath it."""
+    server = next(m for m in artifacts if is_binary(m) and m["target"]["name"] == "vicinal")
+    return Path(server["executable"]).parent
 
 
 def programs_of(test: dict[str, Any], artifacts: list[dict[str, Any]]) -> list[Program]:
