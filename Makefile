@@ -131,7 +131,7 @@ SIMULATED := $(if $(or $(FAR),$(filter engine,$(ONLY))),,--test cluster-tests) $
 sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|engine FAR=1 TRACE=1 BUGS=all
 	@case '$(ONLY)' in '' | cluster | engine) ;; *) echo 'ONLY is cluster or engine' >&2; exit 2 ;; esac
 	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
-		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 \
+		$(TESTS) --workspace $(SIMULATED) --no-fail-fast -- --nocapture --test-threads=1 \
 		$(if $(BUGS),planted$(if $(FAR),_bugs_of_tiers),$(if $(FAR),far_)seeds_find_nothing $(if $(FAR),,a_split_survives))
 
 drill: program ## Mixes the manual's steps with disasters on two real servers: SEEDS=200 SEED=1

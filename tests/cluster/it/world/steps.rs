@@ -120,6 +120,8 @@ impl World<'_> {
             if thread == NodeThread::Log && process.node.awaits_sync() {
                 self.trace.count("log: waits for room");
             }
+            // A step in which the log fails need not move. The disk may have room again at the next one.
+            self.end_if_failed(node);
             return;
         }
         self.trace.absorb(&(now ^ node.0).to_le_bytes());
@@ -131,12 +133,19 @@ impl World<'_> {
         if thread == NodeThread::Log {
             self.wake(node, NodeThread::Apply);
         }
-        if self.has_failed(node) {
-            self.trace.count("log: failed");
-            self.cut_power(node);
-        } else if is_delicate {
+        if !self.end_if_failed(node) && is_delicate {
             self.bad_moment(node);
         }
+    }
+
+    /// Cuts the power of a node that has failed, and says whether it did.
+    fn end_if_failed(&mut self, node: NodeId) -> bool {
+        let has_failed = self.has_failed(node);
+        if has_failed {
+            self.trace.count("log: failed");
+            self.cut_power(node);
+        }
+        has_failed
     }
 
     /// Looks at a step of the stand-in. It must fall silent if the sync takes too long.
