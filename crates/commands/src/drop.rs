@@ -68,7 +68,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         if args.erase {
             let (erased, flags) = match args.column {
                 Some(_) => (erase::with_progress(collection.erase()).await, "-y"),
-                None => (erase::with_progress(collection.erase_dropped()).await, "--dropped"),
+                None => (erase::with_progress(collection.erase_dropped()).await, "--dropped -y"),
             };
             let again = args.target.command("erase", flags);
             let failed = |error| Failure::new(format!("not erased: {error}; to go on: {again}"));

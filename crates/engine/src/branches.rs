@@ -61,7 +61,29 @@ pub(crate) struct Lease {
 /// While it lives, an erasure says that a snapshot of its collection is being written.
 #[derive(Debug)]
 pub struct SnapshotNotice {
-    _family: Arc<CollectionId>,
+    _notice: Notice,
+}
+
+/// A number that counts among some [`Notices`] while this lives.
+pub(crate) type Notice = Arc<CollectionId>;
+
+#[derive(Default)]
+struct Notices(Mutex<Vec<Weak<CollectionId>>>);
+
+impl Notices {
+    fn add(&self, id: CollectionId) -> Notice {
+        let notice = Arc::new(id);
+        let mut all = self.0.lock();
+        if all.len() == all.capacity() {
+            all.retain(|id| id.strong_count() > 0);
+        }
+        all.push(Arc::downgrade(&notice));
+        notice
+    }
+
+    fn all(&self) -> Vec<CollectionId> {
+        self.0.lock().iter().filter_map(Weak::upgrade).map(|id| *id).collect()
+    }
 }
 
 /// Ranks: leaves.
@@ -74,7 +96,9 @@ pub(crate) struct Branches {
     /// By the names of their staged folders, each with its end.
     leases: Mutex<BTreeMap<String, (Lease, Instant)>>,
     /// The family of each [`SnapshotNotice`].
-    snapshotted: Mutex<Vec<Weak<CollectionId>>>,
+    snapshotted: Notices,
+    /// The collections for which a lease is being prepared.
+    prepared: Notices,
 }
 
 impl Branches {
@@ -93,7 +117,8 @@ impl Branches {
             tiers,
             dropped: Mutex::default(),
             leases: Mutex::default(),
-            snapshotted: Mutex::default(),
+            snapshotted: Notices::default(),
+            prepared: Notices::default(),
         };
         for path in names.iter().map(|name| all.dir.join(name)) {
             let branch = match Branch::open(disk, path.clone()) {
@@ -133,6 +158,13 @@ impl Branches {
         self.dropped.lock().iter().map(|(shard, _)| read(shard)).collect()
     }
 
+    /// The names of the packs that the drops of some collections have.
+    pub(crate) fn dropped_packs(&self, collections: &[CollectionId]) -> Vec<String> {
+        let dropped = self.dropped.lock();
+        let own = dropped.iter().filter(|(shard, _)| collections.contains(&shard.drop.collection));
+        own.flat_map(|(_, holds)| holds).map(|hold| hold.name().to_owned()).collect()
+    }
+
     /// Removes some drops for good. Their packs stay held until that is durable.
     pub(crate) fn remove_dropped(&self, is_due: impl Fn(&Dropping) -> bool) -> Result<()> {
         for (drop, group) in self
@@ -153,18 +185,17 @@ impl Branches {
     }
 
     pub(crate) fn announce_snapshot(&self, family: CollectionId) -> SnapshotNotice {
-        let family = Arc::new(family);
-        let mut all = self.snapshotted.lock();
-        if all.len() == all.capacity() {
-            all.retain(|family| family.strong_count() > 0);
-        }
-        all.push(Arc::downgrade(&family));
-        SnapshotNotice { _family: family }
+        SnapshotNotice { _notice: self.snapshotted.add(family) }
     }
 
     /// The families of which a snapshot is being written.
     pub(crate) fn snapshotted(&self) -> Vec<CollectionId> {
-        self.snapshotted.lock().iter().filter_map(Weak::upgrade).map(|family| *family).collect()
+        self.snapshotted.all()
+    }
+
+    /// Makes erasures wait as a lease does. Keep it from before the branch is made until it is lent.
+    pub(crate) fn announce_lease(&self, collection: CollectionId) -> Notice {
+        self.prepared.add(collection)
     }
 
     pub(crate) fn lend(&self, folder: String, lease: Lease) {
@@ -184,11 +215,14 @@ impl Branches {
         Ok(read(lease))
     }
 
-    /// Lets the leases of some collections run out soon, unless they are used. Says whether there are any.
+    /// Lets the leases of some collections run out soon, unless they are used. Says whether there are any,
+    /// or one is announced.
     pub(crate) fn shorten_leases(&self, collections: &[CollectionId]) -> bool {
+        // This is read first, since a notice ends only after its lease has begun.
+        let is_announced = self.prepared.all().iter().any(|id| collections.contains(id));
         let (soon, mut leases) = (self.clock.now() + SHORT_LEASE, self.leases.lock());
         let own = leases.values_mut().filter(|(lease, _)| collections.contains(&lease.collection));
-        own.fold(false, |_, (_, end)| {
+        own.fold(is_announced, |_, (_, end)| {
             *end = soon.min(*end);
             true
         })

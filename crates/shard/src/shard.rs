@@ -452,6 +452,13 @@ impl Shard {
         })
     }
 
+    /// The names of the packs of its segments and of its past, which the store must have.
+    pub fn stored_pack_names(&self) -> Vec<String> {
+        self.files.manifest(|body| {
+            body.packs().chain(body.past_packs()).map(|pack| pack.name.clone()).collect()
+        })
+    }
+
     /// Bytes that running builds and merges take.
     pub fn build_bytes(&self) -> u64 {
         self.indexes.build_bytes() + self.merges.running_bytes()

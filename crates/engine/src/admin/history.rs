@@ -10,6 +10,7 @@ mod clones;
 mod drops;
 mod erasure;
 mod expired;
+mod lost_packs;
 mod reports;
 mod undo;
 

@@ -1,6 +1,7 @@
 //! Far segments over a simulated store, each beside a near twin with the same rows.
 
 mod audits;
+mod erasures;
 mod failures;
 mod metrics;
 mod moves;

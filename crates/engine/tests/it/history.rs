@@ -218,6 +218,32 @@ fn of_clones_at_once_one_gets_the_name_and_none_is_told_to_drop_it() {
 }
 
 #[test]
+fn an_erasure_names_a_copy_that_was_made_while_it_ran() {
+    let ((_, engine), cancel) = (engine(), &Cancel::never());
+    insert(&engine, &range(0..20), 0).expect("an insert");
+    let start = std::sync::Barrier::new(2);
+    let mut copies = 0;
+    for round in 0..30 {
+        let into = format!("copy{round}");
+        points(&engine).clone_as("gone", None, cancel).expect("a clone");
+        engine.drop_collection("", "gone", None).expect("a drop");
+        let (copied, erased) = std::thread::scope(|scope| {
+            let copied = scope.spawn(|| {
+                start.wait();
+                undrop(&engine, "gone", &into, cancel)
+            });
+            start.wait();
+            let erased = engine.erase(&erasure("gone"), cancel).expect("an erasure");
+            (copied.join().expect("no panic"), erased)
+        });
+        let is_named = erased.clones.contains(&("default".to_owned(), into));
+        assert_eq!(is_named, copied.is_ok(), "round {round}: {copied:?}");
+        copies += usize::from(is_named);
+    }
+    assert!(copies > 0, "the erasure always came first");
+}
+
+#[test]
 fn an_erasure_names_the_clones_and_leaves_no_byte() {
     let ((disk, engine), cancel) = (engine(), &Cancel::never());
     let micros = slip(&engine, moment);

@@ -413,7 +413,16 @@ fn warnings_of(erased: &Erased) -> Vec<String> {
             "a snapshot that node {node} has not finished may have the rows; erase again later to learn its id"
         )
     });
-    fixed.into_iter().flatten().map(str::to_owned).chain(unfinished).collect()
+    let lost = erased.lost_packs.first().map(|first| {
+        let others = match erased.lost_packs.len() - 1 {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        format!(
+            "the store does not have {first}{others}, so those rows could not be removed from it; if a disk of the store is not mounted, mount it and erase again"
+        )
+    });
+    fixed.into_iter().flatten().map(str::to_owned).chain(lost).chain(unfinished).collect()
 }
 
 /// Grants go by name, and the name of a dropped database may have gone to somebody else.

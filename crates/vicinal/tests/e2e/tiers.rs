@@ -221,3 +221,27 @@ fn the_doctor_and_a_metric_name_each_broken_state() {
     manifests.for_each(|name| write_file(&shard.join(name), "damaged"));
     shows(&setup.start(), ("closed_shard", "closed_shards"), true);
 }
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "it plays a disk that is not mounted")]
+fn an_erasure_warns_of_a_pack_that_the_store_does_not_show() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let [store, aside, rows] = ["store", "aside", "rows.jsonl"].map(|of| directory.path().join(of));
+    std::fs::create_dir(&store).expect("a directory");
+    let server = setup(directory.path()).with("TIERING__PACK_AFTER_S", 0).start();
+    write_file(&rows, "{\"id\": 1, \"vector\": [1, 0]}\n{\"id\": 2, \"vector\": [0, 1]}\n");
+    let rows = rows.display().to_string();
+    server.run(&["import", "-c", "a", "--metric", "l2", "--tier", "far", &rows]);
+    server.run(&["flush", "-c", "a", "--wait-indexed"]);
+    let folder = store.join("objects");
+    let pack = pack_in(&folder);
+    server.run(&["drop", "-c", "a", "-y"]);
+
+    let erase = ["erase", "-c", "a", "--dropped", "-y"];
+    std::fs::rename(&folder, &aside).expect("a folder");
+    let name = pack.file_name().expect("a name").to_string_lossy();
+    assert_has(&json_of(&server, &erase)["warnings"].to_string(), &[&name, "erase again"]);
+    std::fs::rename(&aside, &folder).expect("a folder");
+    assert_eq!(json_of(&server, &erase)["warnings"], json!([]));
+    assert_eq!(names(&folder), [""; 0]);
+}

@@ -65,6 +65,7 @@ impl Engine {
             Ask::ErasePast(of) => json(self.erase_past(&of)),
             Ask::EraseLog(of) => return self.erase_log(&of, Box::new(|it| done(json(it)))),
             Ask::Expired { group, by } => json(self.holds_expired(group, &by, cancel)),
+            Ask::Packs(of) => json(Ok(self.own_packs(&of))),
             Ask::Snapshotting => json(Ok(self.branches().snapshotted())),
             Ask::Settle { generation, of_tables } => {
                 let changes = if of_tables { self.table_admissions() } else { self.admissions() };

@@ -67,6 +67,8 @@ pub(super) enum Ask {
     },
     /// The families of which the node is writing a snapshot. Those nodes refuse it too.
     Snapshotting,
+    /// The names of the packs that the collection and the drops of an erasure have. They refuse this as well.
+    Packs(Erasing),
     /// Answers once all changes have ended that the node let in under earlier roles. From feature level 18 on.
     Settle {
         generation: u64,
@@ -157,6 +159,7 @@ impl Ask {
             | Self::Renew { .. }
             | Self::EraseLog(_)
             | Self::EraseCaches
+            | Self::Packs(_)
             | Self::Settle { .. }
             | Self::Snapshotting => Vec::new(),
         }

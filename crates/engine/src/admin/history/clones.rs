@@ -201,6 +201,7 @@ impl Engine {
     ) -> Result<Option<Staged>> {
         let (dir, now) =
             (self.catalogue().staging_dir().join(&folder), self.options().clock.unix_micros());
+        let _until_lent = self.branches().announce_lease(self.collection_of(from)?);
         let (mut branch, declared, slots) = match from {
             Original::Live(of) => match self.branch(of, dir)? {
                 Some((branch, declared)) => (branch, declared, of.slots),
@@ -234,6 +235,18 @@ impl Engine {
         Ok(Some(Staged { declared, position: (index, term), moment, rows, bytes }))
     }
 
+    fn collection_of(&self, original: Original) -> Result<CollectionId> {
+        match original {
+            Original::Live(of) => Ok(self.replica(of.group)?.collection()),
+            Original::Dropped { drop, .. } => {
+                let all = self
+                    .branches()
+                    .dropped(|of| (of.drop.id == drop).then_some(of.drop.collection));
+                all.into_iter().flatten().next().ok_or_else(drop_is_gone)
+            }
+        }
+    }
+
     fn branch_of_drop(
         &self,
         kept: PathBuf,
@@ -247,8 +260,7 @@ impl Engine {
         }
         let kept = Branch::open(&self.options().disk, kept)?;
         let label = kept.as_ref().and_then(|kept| Label::deserialize(kept.label()?).ok());
-        let (kept, label) =
-            kept.zip(label).ok_or_else(|| Error::not_found("the drop is no longer kept"))?;
+        let (kept, label) = kept.zip(label).ok_or_else(drop_is_gone)?;
         // A release that knows no drops may have swept them.
         if kept.packs().next().is_some() {
             let there = self.check_store().and_then(|()| self.background().tiers().list(cancel))?;
@@ -265,6 +277,10 @@ impl Engine {
             label.shard.slots,
         ))
     }
+}
+
+fn drop_is_gone() -> Error {
+    Error::not_found("the drop is no longer kept")
 }
 
 fn name_taken(name: &str) -> Error {

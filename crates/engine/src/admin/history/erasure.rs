@@ -6,6 +6,7 @@
 use super::asking::{PAUSE_MAX, first_answers};
 use super::asks::{Ask, Erasing};
 use super::drops::{Drops, KeptDrop};
+use super::lost_packs::is_listed;
 use crate::admin::snapshot::Kin;
 use crate::catalogue::{
     CatalogueCommand, ErasedDrop, ErasedFamily, ErasureCommand, Names, database_name,
@@ -19,7 +20,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_shard::{ErasureScope, Reply, Shard, ShardErasure};
-use vicinal_tier::NodeNames;
+use vicinal_tier::{NodeNames, pack_object};
 use vicinal_types::{
     Cancel, CollectionId, Error, ErrorKind, GroupId, NodeId, Result, SegmentId, TenantKey,
 };
@@ -60,6 +61,8 @@ pub struct Erased {
     pub spared: usize,
     /// Objects that were removed from the store.
     pub objects: u64,
+    /// Packs that were to be removed, and that the store did not have. They may lie on a disk that is away.
+    pub lost_packs: BTreeSet<String>,
     /// The database and the name of each clone, restored copy or original that may still have the rows.
     pub clones: BTreeSet<(String, String)>,
     /// The [families](crate::SnapshotCollection::family) whose snapshots may.
@@ -78,6 +81,10 @@ impl Erasure {
     fn full_name(&self) -> String {
         format!("{}/{}", database_name(&self.database), self.name)
     }
+
+    fn spares(&self, drop: &KeptDrop) -> bool {
+        self.spares_orphans && drop.is_orphan && drop.is_of(&self.database, Some(&self.name))
+    }
 }
 
 impl Engine {
@@ -87,13 +94,9 @@ impl Engine {
     /// `NotFound` for the name, `Unavailable` naming a node that is away or fails, `Exhausted` if a segment
     /// or the log cannot be written anew for lack of room. The call can be repeated.
     pub fn erase(&self, erasure: &Erasure, cancel: &Cancel) -> Result<Erased> {
-        let Erasure { database, name, key, only, only_dropped, spares_orphans } = erasure;
-        let Drops { mut kept, mut silent } = self.drops(cancel)?;
-        silent.pop().map_or(Ok(()), |(node, error)| Err(failed_on(node, &error)))?;
-        let is_spared = |drop: &mut KeptDrop| {
-            *spares_orphans && drop.is_orphan && drop.is_of(database, Some(name))
-        };
-        let spared = kept.extract_if(.., is_spared).count();
+        let Erasure { database, name, key, only, only_dropped, .. } = erasure;
+        let mut kept = self.drops_of_all_nodes(cancel)?;
+        let spared = kept.extract_if(.., |drop| erasure.spares(drop)).count();
         let names = self.catalogue().names();
         let live = names
             .get(database_name(database), name)
@@ -126,15 +129,37 @@ impl Engine {
             stores_names: own.is_some() && self.options().history.stores_erased_ids,
         };
         let kin = self.kin_of(erasure, &families, own.is_some());
-        let clones = copies(&kin, &names, &others, erasing.live);
+        let mut clones = copies(&kin, &names, &others, erasing.live);
         let handle = live.map(|live| self.handle_of(live));
         // It would keep the files that are about to be replaced.
         drop(names);
         let done = self.erase_everywhere(handle.as_ref(), erasing, erasure, families, cancel);
         let done = done.map_err(Error::in_doubt)?;
+        let own = own.map(|of| of.0);
+        let later = self.present_copies(erasure, &done.families, own, cancel);
+        clones.extend(later.map_err(Error::in_doubt)?);
         let snapshotting = self.snapshotting(&kin, cancel);
         let drops = drops.len() as u64;
         Ok(Erased { drops, spared, clones, marks: kin.marks, snapshotting, ..done })
+    }
+
+    fn drops_of_all_nodes(&self, cancel: &Cancel) -> Result<Vec<KeptDrop>> {
+        let Drops { kept, mut silent } = self.drops(cancel)?;
+        silent.pop().map_or(Ok(kept), |(node, error)| Err(failed_on(node, &error)))
+    }
+
+    /// The [copies] after an erasure. It has waited for the clones that were being made.
+    fn present_copies(
+        &self,
+        erasure: &Erasure,
+        families: &[CollectionId],
+        own: Option<CollectionId>,
+        cancel: &Cancel,
+    ) -> Result<BTreeSet<(String, String)>> {
+        let kept = self.drops_of_all_nodes(cancel)?;
+        let drops = Vec::from_iter(kept.iter().filter(|drop| !erasure.spares(drop)));
+        let kin = self.kin_of(erasure, families, own.is_some());
+        Ok(copies(&kin, &self.catalogue().names(), &drops, own))
     }
 
     /// Without a live collection, the drops that an earlier run has erased count too.
@@ -160,6 +185,7 @@ impl Engine {
         if let Some(handle) = handle {
             handle.delete_expired(erasing.key.as_ref(), cancel)?;
         }
+        let unseen = self.unseen_packs(&erasing, cancel);
         // It comes first, since a repeat after a failure may no longer find the drops.
         let dropped = erasing.dropped().map(|id| ErasedDrop::new(id, &erasure.name)).collect();
         let of_drops =
@@ -172,9 +198,9 @@ impl Engine {
             families: of_drops.map(|(family, _)| ErasedFamily::new(*family, &full_name)).collect(),
         })?;
         let segments = self.erase_disks(handle, erasing, cancel)?;
-        let objects = self.erase_objects(&families, cancel)?;
+        let in_store = self.erase_objects(&families, unseen, cancel)?;
         self.on_every_node::<bool>(&Ask::EraseCaches, cancel)?;
-        Ok(Erased { segments, objects, families, stores_names, is_noted, ..Erased::default() })
+        Ok(Erased { segments, families, stores_names, is_noted, ..in_store })
     }
 
     /// Ask before the snapshots are listed, so that one which ends in between is not missed.
@@ -240,10 +266,18 @@ impl Engine {
     }
 
     /// Sweeps the store at once. The garbage of collections from other families keeps its time.
-    fn erase_objects(&self, families: &[CollectionId], cancel: &Cancel) -> Result<u64> {
+    /// Returns the objects and the lost packs.
+    fn erase_objects(
+        &self,
+        families: &[CollectionId],
+        mut unseen: BTreeSet<String>,
+        cancel: &Cancel,
+    ) -> Result<Erased> {
         let (tiers, owner) =
             (self.background().tiers(), || self.catalogue().read(|state| state.owner().cloned()));
-        let Some(last) = owner().filter(|_| tiers.has_store()) else { return Ok(0) };
+        let Some(last) = owner().filter(|_| tiers.has_store()) else {
+            return Ok(Erased::default());
+        };
         tiers.fence(&last, cancel)?;
         let claim = CatalogueCommand::OwnStore {
             previous: last.number,
@@ -264,7 +298,11 @@ impl Engine {
                 state.collections().filter(|(id, entry)| !families.contains(&entry.family(*id)));
             others.flat_map(|(_, entry)| entry.places.iter()).map(|place| place.group.0).collect()
         });
-        tiers.erase_unnamed(&listed, &both, &spared, cancel)
+        let objects = tiers.erase_unnamed(&listed, &both, &spared, cancel)?;
+        let is_named = |name: &String| both.iter().any(|node| node.names.contains(name));
+        unseen.retain(|name| !is_listed(name, &listed) && !is_named(name));
+        let lost_packs = unseen.iter().map(|name| pack_object(name)).collect();
+        Ok(Erased { objects, lost_packs, ..Erased::default() })
     }
 
     /// What all nodes need of the store, once every replica has applied as much as any had `before`.
@@ -346,6 +384,10 @@ impl Engine {
             of.dropped().for_each(|id| self.background().erased_names.forget(id));
             self.branches().remove_dropped(|drop| of.collections.contains(&drop.collection))?;
             self.catalogue().remove_stray_forks();
+            // A clone or an undo may have taken the files since the first look.
+            if self.branches().shorten_leases(&of.collections) {
+                return Ok(None);
+            }
         }
         Ok(Some(due.is_empty()))
     }

@@ -64,7 +64,9 @@ impl Merges {
             Some(joint.filter(has_room).unwrap_or(alone))
         };
         if !segments.is_empty() && !self.may_plan() {
-            return Err(Error::unavailable("a merge has failed, as the node's log says"));
+            let failure = self.queue.lock().moving.failure_text(self.base.clock.now());
+            let unknown = || "a merge has failed, as the node's log says".to_owned();
+            return Err(Error::unavailable(failure.unwrap_or_else(unknown)));
         }
         self.check_steps()?;
         let Some(merge) = next() else { return Ok(()) };

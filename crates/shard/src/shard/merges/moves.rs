@@ -52,6 +52,13 @@ impl Moving {
         self.failure.as_ref().is_some_and(|(at, pause, _)| now < *at + *pause)
     }
 
+    /// The cause and the rest of the pause, while merges rest.
+    pub(super) fn failure_text(&self, now: Instant) -> Option<String> {
+        let (at, pause, reason) = self.failure.as_ref().filter(|_| self.is_resting(now))?;
+        let seconds = (*at + *pause).saturating_duration_since(now).as_millis().div_ceil(1_000);
+        Some(format!("a merge has failed, and is tried again in {seconds} s: {reason}"))
+    }
+
     /// Notes how a merge has ended.
     pub(super) fn note_end(&mut self, error: Option<&Error>, now: Instant) {
         let pause =

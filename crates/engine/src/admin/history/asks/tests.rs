@@ -1,7 +1,7 @@
 //! The JSON of asks and of their answers, as released nodes send it.
 //!
 //! The answer to `Seal` is a bare number. Those to `Keep`, `Renew`, `Release`, `Expired`, `Settle` and the three steps
-//! that erase are a bare boolean. That to `Snapshotting` is a list of numbers.
+//! that erase are a bare boolean. That to `Snapshotting` is a list of numbers, and that to `Packs` one of names.
 
 use super::{Ask, Original, Writes};
 use crate::admin::history::clones::Staged;
@@ -43,6 +43,7 @@ const ASKS: &[&str] = &[
     r#"{"erase_past":{"collections":[3],"live":3,"shards":[],"key":null,
         "only":{"tenants":[8],"rows":[9]},"stores_names":true}}"#,
     r#"{"settle":{"generation":4}}"#,
+    r#"{"packs":{"collections":[3],"live":3,"shards":[],"key":null}}"#,
 ];
 
 /// Golden directories have the other fields of a declaration.

@@ -36,6 +36,7 @@ impl Engine {
         filter: Option<SentFilter>,
     ) -> Result<Option<UndoOutcome>> {
         let staged = self.catalogue().staging_dir().join(&folder);
+        let _until_lent = self.branches().announce_lease(self.replica(shard.group)?.collection());
         let Some((branch, declared)) = self.branch(shard, staged)? else { return Ok(None) };
         let schema = &declared.spec.schema;
         let holds = self.branches().hold(&branch);
