@@ -2,7 +2,7 @@
 
 use crate::admin::cluster_status::NodeState;
 use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand};
-use crate::cluster::ShardOverview;
+use crate::cluster::{Overview, ShardOverview};
 use crate::engine::Engine;
 use crate::peers::format::encode_answer;
 use crate::peers::{Applicant, KnownNode, Standing, Welcome};
@@ -93,24 +93,20 @@ impl Engine {
     pub fn drain(&self, node: NodeId, is_draining: bool) -> Result<()> {
         self.catch_up()?;
         self.check_node(node)?;
-        let overview = self.cluster().overview();
-        let others = overview.nodes.iter().filter(|it| it.node != node && !it.is_draining).count();
-        let is_stuck = |shard: &&ShardOverview| {
-            let voters = shard.facts().voters;
-            voters.contains(&node) && voters.len() > others
-        };
-        if is_draining && others == 0 {
-            return Err(Error::invalid(format!(
-                "node {node} is the last one; let another join first"
-            )));
+        let set = |is_draining| self.change_cluster(ClusterCommand::Drain { node, is_draining });
+        if !is_draining {
+            return set(false).map(drop);
         }
-        if let Some(shard) = overview.shards.iter().find(is_stuck).filter(|_| is_draining) {
-            let (name, count) = (&shard.live.info.spec.name, shard.facts().voters.len());
-            return Err(Error::invalid(format!(
-                "collection `{name}` has {count} voting replicas, and {others} nodes would stay; let another node join first, or declare fewer `replicas`"
-            )));
+        let before = self.cluster().overview();
+        check_drain(&before, node, staying(&before, node))?;
+        set(true)?;
+        // Another drain may have passed the same check meanwhile. The later one sees both, and gives way.
+        let checked = check_drain(&before, node, staying(&self.cluster().overview(), node));
+        let was_draining = before.nodes.iter().any(|it| it.node == node && it.is_draining);
+        if checked.is_ok() || was_draining {
+            return Ok(());
         }
-        self.change_cluster(ClusterCommand::Drain { node, is_draining }).map(drop)
+        set(false).and(checked)
     }
 
     /// Removes a node for good. Without `force` it must be drained or away.
@@ -177,4 +173,25 @@ impl Engine {
     pub(crate) fn change_cluster(&self, command: ClusterCommand) -> Result<CatalogueOutcome> {
         self.change(CatalogueCommand::Cluster(command), None)
     }
+}
+
+/// The other nodes that are not being drained.
+fn staying(overview: &Overview, node: NodeId) -> usize {
+    overview.nodes.iter().filter(|it| it.node != node && !it.is_draining).count()
+}
+
+/// Fails if a node's voters have nowhere to go among so many others.
+fn check_drain(overview: &Overview, node: NodeId, others: usize) -> Result<()> {
+    if others == 0 {
+        return Err(Error::invalid(format!("node {node} is the last one; let another join first")));
+    }
+    let is_stuck = |shard: &&ShardOverview| {
+        let voters = shard.facts().voters;
+        voters.contains(&node) && voters.len() > others
+    };
+    let Some(shard) = overview.shards.iter().find(is_stuck) else { return Ok(()) };
+    let (name, count) = (&shard.live.info.spec.name, shard.facts().voters.len());
+    Err(Error::invalid(format!(
+        "collection `{name}` has {count} voting replicas, and {others} nodes would stay; let another node join first, or declare fewer `replicas`"
+    )))
 }

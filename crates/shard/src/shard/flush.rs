@@ -356,9 +356,12 @@ impl Shard {
     /// and the caller asks again.
     ///
     /// # Errors
-    /// As [`Files::pin`], and `Unavailable` if the last flush failed.
+    /// As [`Files::pin`], and `Unavailable` if the last flush failed or the log seals nothing.
     pub fn pin_from(self: &Arc<Self>, index_min: u64) -> Result<Option<PinnedShard>> {
-        self.seal_up_to(index_min)?.then(|| self.files.pin()).transpose()
+        if !self.seal_up_to(index_min)? {
+            return self.is_freezing().map(|_| None);
+        }
+        self.files.pin().map(Some)
     }
 
     /// Says whether the files hold the log up to an index. Otherwise it sees to it that they will.

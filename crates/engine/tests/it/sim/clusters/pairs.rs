@@ -37,6 +37,9 @@ const ACTING_MAX: Millis = 60_000;
 /// The pause between two attempts of an action, and between two writes.
 const PAUSE: Millis = 100;
 
+/// Until a node restarts, a waiting job runs at least in one of so many ticks.
+const PACE_MAX: u64 = 5;
+
 struct Pair {
     run: Run,
     actions: [Action; 2],
@@ -101,7 +104,7 @@ impl Pair {
         hosts
             .values_mut()
             .flat_map(|host| &mut host.paces)
-            .for_each(|(_, pace)| *pace = draw.pick(&[1, 1, 5]));
+            .for_each(|(_, pace)| *pace = draw.pick(&[1, 1, PACE_MAX]));
         let (has_cut, state) = (draw.one_in(2), Arc::new(Mutex::new(state)));
         drop(world);
         Arc::new(Self { run, actions, collection, has_cut, snapshot, slip, state })
@@ -297,6 +300,16 @@ impl World {
 /// A collection under the name that it has now.
 fn find(engine: &Engine, id: CollectionId) -> Option<CollectionHandle> {
     engine.collections("").into_iter().find(|collection| collection.id == id)
+}
+
+#[test]
+fn a_snapshot_passes_over_its_own_replica_once_the_log_has_failed() {
+    Pair::new(270_140_101, [Action::Snapshot, Action::Recover]).play();
+}
+
+#[test]
+fn of_two_drains_at_once_one_is_refused_if_too_few_nodes_would_stay() {
+    Pair::new(270_140_242, [Action::Drain, Action::Drain]).play();
 }
 
 #[test]

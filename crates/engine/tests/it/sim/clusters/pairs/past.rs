@@ -1,7 +1,7 @@
 //! History's actions of a pair. Before any pair begins, a slip replaces the first rows.
 
 use super::actions::Action;
-use super::{Pair, ROWS, find};
+use super::{PACE_MAX, Pair, ROWS, find};
 use crate::crash::past::erasure;
 use crate::fixture::{forms, range, upsert};
 use crate::sim::clusters::run::Run;
@@ -27,8 +27,12 @@ impl Pair {
 
     /// An answer that the network has lost is not waited for longer.
     fn patience(&self) -> Cancel {
-        let clock = self.run.0.lock().hosts[&NodeId(1)].clock.clone();
-        Cancel::new(clock.clone(), Some(clock.now() + Duration::from_secs(8)))
+        let world = self.run.0.lock();
+        // A node that has restarted may run a job only every 0.8 s. An erasure takes about twenty in a row.
+        let mut paces = world.hosts.values().flat_map(|host| &host.paces);
+        let seconds = if paces.any(|(_, pace)| *pace > PACE_MAX) { 32 } else { 8 };
+        let clock = world.hosts[&NodeId(1)].clock.clone();
+        Cancel::new(clock.clone(), Some(clock.now() + Duration::from_secs(seconds)))
     }
 
     /// None if the past is refused, because the other action has ended it or given its shard up.
