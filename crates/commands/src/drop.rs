@@ -40,7 +40,8 @@ pub struct Args {
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
-        let collection = args.target.connect().await?;
+        let client = args.target.connection.connect().await?;
+        let collection = client.collection(&args.target.collection);
         let name = collection.name().to_owned();
         let rows = match collection.count_partial(None).await {
             Ok(counted) => output::count(counted.value),
@@ -72,7 +73,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             };
             let again = args.target.command("erase", flags);
             let failed = |error| Failure::new(format!("not erased: {error}; to go on: {again}"));
-            return erase::print(&erased.map_err(failed)?, Form::Text);
+            return erase::report(&client, erased.map_err(failed)?, Form::Text).await;
         }
         if !kept.not_kept.is_empty() {
             output::note(format_args!("warning: {}", kept.not_kept));

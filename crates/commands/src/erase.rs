@@ -3,6 +3,7 @@
 use crate::confirmation::confirmed;
 use serde_json::json;
 use std::time::Duration;
+use vicinal_client::Client;
 use vicinal_client::proto::EraseResponse;
 use vicinal_terminal::connection::{Target, block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
@@ -12,6 +13,9 @@ use vicinal_terminal::tenant::KeyArgs;
 
 /// An erasure that takes longer says what it may be waiting for.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
+
+/// Servers before this release can leave expired rows and dropped shards, and do not say so.
+const WHOLE_ERASURE_RELEASE: [u64; 2] = [0, 36];
 
 /// Examples for the help.
 pub const EXAMPLES: &str = "\
@@ -53,7 +57,8 @@ pub struct Args {
 /// Runs the command.
 pub fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
-        let collection = args.target.connect().await?;
+        let client = args.target.connection.connect().await?;
+        let collection = client.collection(&args.target.collection);
         let (name, tenant) = (collection.name(), args.key.ask(&collection).await?);
         let what = match &tenant {
             _ if !args.ids.is_empty() => "the past of these rows, and all drops".to_owned(),
@@ -76,7 +81,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             None if args.dropped => with_progress(collection.erase_dropped()).await,
             None => with_progress(collection.erase()).await,
         };
-        print(&erased?, args.json.into())
+        report(&client, erased?, args.json.into()).await
     })
 }
 
@@ -92,7 +97,31 @@ pub(crate) async fn with_progress<T>(erasure: impl Future<Output = T>) -> T {
     output::spinning("erasing", erasure).await
 }
 
-pub(crate) fn print(erased: &EraseResponse, form: Form) -> Result<(), Failure> {
+/// Prints what an erasure has done. A server of an earlier release cannot warn of itself.
+pub(crate) async fn report(
+    client: &Client,
+    mut erased: EraseResponse,
+    form: Form,
+) -> Result<(), Failure> {
+    erased.warnings.extend(match client.stats().await {
+        Ok(stats) => warning_of_release(&stats.version),
+        Err(error) => Some(format!(
+            "the server did not tell its release, and erasures of earlier ones can leave rows behind: {error}"
+        )),
+    });
+    print(&erased, form)
+}
+
+fn warning_of_release(version: &str) -> Option<String> {
+    let numbers = version.split('.').map_while(|number| number.parse::<u64>().ok());
+    numbers.lt(WHOLE_ERASURE_RELEASE).then(|| {
+        format!(
+            "the server runs release {version}, whose erasures can leave rows behind; erase again when all nodes are upgraded"
+        )
+    })
+}
+
+fn print(erased: &EraseResponse, form: Form) -> Result<(), Failure> {
     let EraseResponse { segments, drops, objects, snapshots, clones, warnings, .. } = erased;
     if form == Form::Json {
         return output::json(&json!({
@@ -111,4 +140,19 @@ pub(crate) fn print(erased: &EraseResponse, form: Form) -> Result<(), Failure> {
     }
     warnings.iter().for_each(|text| output::note(format_args!("warning: {text}")));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::warning_of_release;
+
+    #[test]
+    fn only_earlier_releases_get_a_warning() {
+        for version in ["0.4.0", "0.35.0", "0.35.12"] {
+            assert!(warning_of_release(version).is_some_and(|text| text.contains(version)));
+        }
+        for version in ["0.36.0", "0.36.0-rc.1", "0.100.0", "1.0.0"] {
+            assert_eq!(warning_of_release(version), None, "{version}");
+        }
+    }
 }

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
 use vicinal_engine::{
-    Cloned, Engine, Erased, Erasure, ErasureScope, KeptDrop, SnapshotCollection, UndoOutcome,
+    Cloned, Engine, Erased, Erasure, ErasureScope, KeptDrop, NodeStatus, SnapshotCollection,
+    UndoOutcome,
 };
 use vicinal_gate::Call;
 use vicinal_snapshots::Listed;
@@ -16,6 +17,9 @@ use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, Reason, Result, Tena
 
 /// Calls of one caller at once. Each keeps a thread, and some keep memory for every row that has changed.
 pub(super) const CALLS_MAX: usize = 16;
+
+/// The first release with this level erases all that it should, and tells of its packs and snapshots.
+const WHOLE_ERASURE_LEVEL: u32 = 18;
 
 impl Service {
     pub(crate) async fn describe_history(
@@ -199,9 +203,11 @@ impl Service {
         call.add_details(erasure.key.iter().map(|key| format!("tenant {key}")));
         call.add_details(dropped.then_some("only drops"));
         let asked = erasure.clone();
-        let erased = self.lengthy(call, move |engine, cancel| engine.erase(&asked, cancel)).await?;
+        let (erased, warnings) = self
+            .lengthy(call, move |engine, cancel| erase_and_warn(engine, &asked, cancel))
+            .await?;
         call.add_details((erased.drops > 0).then(|| format!("drops {}", erased.drops)));
-        let mut answer = self.erased_out(call, &erasure, erased).await;
+        let mut answer = self.erased_out(call, &erasure, erased, warnings).await;
         if let Some(ids) = ids {
             answer.warnings.extend(self.warn_of_live_rows(call, &erasure, ids, tenant).await);
         } else if let Some(key) = erasure.key.as_ref().filter(|_| !dropped) {
@@ -264,8 +270,8 @@ impl Service {
         call: &Call,
         erasure: &Erasure,
         erased: Erased,
+        warnings: Vec<String>,
     ) -> v1::EraseResponse {
-        let warnings = warnings_of(&erased);
         let Erased { segments, drops, objects, clones, families, marks, .. } = erased;
         let mut answer =
             v1::EraseResponse { segments, drops, objects, warnings, ..Default::default() };
@@ -398,7 +404,17 @@ impl Service {
     }
 }
 
-fn warnings_of(erased: &Erased) -> Vec<String> {
+fn erase_and_warn(
+    engine: &Engine,
+    erasure: &Erasure,
+    cancel: &Cancel,
+) -> Result<(Erased, Vec<String>)> {
+    let erased = engine.erase(erasure, cancel)?;
+    let warnings = warnings_of(&erased, &engine.cluster_status().nodes);
+    Ok((erased, warnings))
+}
+
+fn warnings_of(erased: &Erased, nodes: &[NodeStatus]) -> Vec<String> {
     let spared = "drops of an earlier database of this name stay; an admin's erase removes them";
     let names = "the ids and shard keys of the rows stay on the disk for history.keep_s, since history.store_erased_ids is set";
     let untold =
@@ -408,10 +424,16 @@ fn warnings_of(erased: &Erased) -> Vec<String> {
         erased.stores_names.then_some(names),
         (!erased.is_noted).then_some(untold),
     ];
+    // Nodes of earlier releases are among these, because they refuse the question.
     let unfinished = erased.snapshotting.iter().map(|node| {
-        format!(
-            "a snapshot that node {node} has not finished may have the rows; erase again later to learn its id"
-        )
+        match nodes.iter().find(|it| it.node == *node && it.level < WHOLE_ERASURE_LEVEL) {
+            Some(NodeStatus { version, .. }) => format!(
+                "node {node} runs release {version}, whose erasures can leave rows behind; erase again when all nodes are upgraded"
+            ),
+            None => format!(
+                "a snapshot that node {node} has not finished may have the rows; erase again later to learn its id"
+            ),
+        }
     });
     let lost = erased.lost_packs.first().map(|first| {
         let others = match erased.lost_packs.len() - 1 {

@@ -5,6 +5,7 @@
 
 use super::load::Load;
 use super::rig::{COLLECTION, DIM, Rig};
+use crate::history::say;
 use crate::process::{built_program, command_of};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,6 +18,10 @@ const NODES: usize = 3;
 
 /// The collection of the client with default settings.
 const STEADY: &str = "steady";
+
+fn old_program() -> PathBuf {
+    std::env::var_os("OLD").map_or_else(built_program, PathBuf::from)
+}
 
 /// Inserts, counts and searches until it is stopped. Returns how many rows it wrote.
 async fn use_steadily(addresses: String, stop: Arc<AtomicBool>) -> vicinal_client::Result<i64> {
@@ -74,7 +79,7 @@ fn retry_changes(rig: &Rig, collection: &str) {
 #[test]
 fn a_rolling_upgrade_loses_no_write_and_shows_no_error() {
     let new = built_program();
-    let old = std::env::var_os("OLD").map_or_else(|| new.clone(), PathBuf::from);
+    let old = old_program();
     let mut rig = Rig::start_as(&old, NODES, 2, &[]);
     rig.create(0, STEADY, 2);
     rig.until_whole();
@@ -115,4 +120,34 @@ fn a_rolling_upgrade_loses_no_write_and_shows_no_error() {
     assert!(written > 0);
     println!("level {before} to {highest}; {} rows are as acknowledged", ledger.len());
     println!("the default client wrote and read {written} rows without an error");
+}
+
+#[test]
+fn in_a_rolling_upgrade_commands_name_the_nodes_that_are_behind() {
+    let old = old_program();
+    let mut rig = Rig::start_as(&old, NODES, 1, &[]);
+    rig.replace(0, &built_program());
+    rig.until_whole();
+    let nodes = rig.until("a status", || rig.status(0)).nodes;
+    let [own, behind] = [0, 1].map(|node| nodes[node].program_level);
+    let release = &nodes[1].version;
+
+    // The first releases cannot erase.
+    let help = command_of(&old, ["erase", "--help"]).output().expect("the program starts");
+    for node in (0..2).filter(|_| help.status.success()) {
+        let name = format!("gone{node}");
+        rig.create(0, &name, 1);
+        rig.until_whole();
+        for line in [format!("erase -c {name} --yes"), format!("drop -c {name} --erase --yes")] {
+            let said = say(rig.server(node), &line);
+            let warning = format!("runs release {release}, whose erasures can leave rows");
+            assert_eq!(said.contains(&warning), behind < 18, "{line} at {node}: {said}");
+            assert!(!said.contains("has not finished"), "{line} at {node}: {said}");
+        }
+    }
+
+    let said = say(rig.server(0), "cluster upgrade");
+    let reason = format!("level {own} needs a newer release on node 2 ({release}), node 3 (");
+    assert_eq!(said.contains(&reason), behind < own, "{said}");
+    assert_eq!(said.contains("the highest already"), behind == own, "{said}");
 }
