@@ -5,8 +5,8 @@
 # It compiles with counters, trains that program, and compiles again, all in target/pgo. Most libraries
 # are compiled only once: their generic code becomes part of our crates, and is covered there.
 #
-# It takes llvm-profdata of rustc's LLVM from LLVM_PROFDATA, the toolchain or the PATH. Else it installs
-# one from conda-forge into the target folder, with micromamba.
+# It takes llvm-profdata of rustc's LLVM from LLVM_PROFDATA, the toolchain or the PATH. Else it adds
+# that to the toolchain with rustup, or installs it from conda-forge into the target folder.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
@@ -14,20 +14,18 @@ profile=$target/pgo/vicinal.profdata
 
 say() { printf 'pgo: %s\n' "$*" >&2; }
 
+# Runs in a command substitution, where a failed command does not end the script.
 find_profdata() {
-    local major tool home
+    local major own tool folder
     major=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
-    home=$target/llvm-$major
-    for tool in "${LLVM_PROFDATA:-}" "$(rustc --print target-libdir)/../bin/llvm-profdata" \
-        "llvm-profdata-$major" "$home/bin/llvm-profdata"; do
+    own=$(rustc --print target-libdir)/../bin/llvm-profdata
+    for tool in "${LLVM_PROFDATA:-}" "$own" "llvm-profdata-$major"; do
         command -v "$tool" && return
     done
-    if ! command -v micromamba >/dev/null; then
-        say "llvm-profdata $major is missing: rustup component add llvm-tools, or apt-get install llvm-$major"
-        return 1
-    fi
-    micromamba create --yes --quiet --prefix "$home" --override-channels --channel conda-forge "llvm-tools=$major" >&2
-    echo "$home/bin/llvm-profdata"
+    command -v rustup >/dev/null && rustup component add llvm-tools >&2 && command -v "$own" && return
+    folder=$(deploy/conda-env.sh "llvm-$major" "llvm-tools=$major") && command -v "$folder/llvm-profdata" && return
+    say "llvm-profdata of LLVM $major is missing, and could not be installed; name one in LLVM_PROFDATA"
+    return 1
 }
 
 # Cargo does not see the flags. A profile only fits code with the same symbols, and anything that cargo
